@@ -92,7 +92,7 @@ def main() -> None:
         save(ann, "console-audit", 750)
         ann.go("environments", near="dev/shop")
         ann.press("Compare values")
-        save(ann, "console", 775)
+        save(ann, "console", 795)
 
 
 if __name__ == "__main__":

@@ -238,6 +238,25 @@ def test_binary_multiline_empty_and_deleted_secrets(window, sm):
 
 
 @LONG
+def test_login_is_one_row_and_a_rotating_one_leads_to_the_dialog(window, fresh_node):
+    sm = fresh_node.client()
+    login = {"engine": "postgres", "host": "db.example.org", "username": "shop", "password": VALUE}
+    sm.create_secret(Name="prod/shop/db", SecretString=json.dumps(login))
+    sm.create_secret(Name="staging/shop/db", SecretString=json.dumps({**login, "port": 5433}))
+    for stage in "dev", "staging":
+        sm.create_secret(Name=f"{stage}/shop/DATABASE_URL", SecretString=stage)
+    finish_rotation(fresh_node, begin_rotation(fresh_node, "prod/shop/DATABASE_URL"))
+    console = show(window(fresh_node), ["dev/shop/", "staging/shop/", "prod/shop/"])
+    console.press("Compare values")
+    assert_row(console, "db", "Missing", "A", "B", "Shared credential")
+    expect(console.active_area.locator("tbody th")).to_have_text(["DATABASE_URL", "dblogin"])
+    expect(cells(console, "DATABASE_URL").nth(2)).to_contain_text("Rotates")
+    check_accessibility(console, "environments-login")
+    console.press("Rotate prod/shop/DATABASE_URL")
+    console.assert_text("Rotate prod/shop/DATABASE_URL", "in the same way as before")
+
+
+@LONG
 def test_rotating_secret_is_never_filled_and_not_saved_during_a_rotation(window, fresh_node):
     sm = fresh_node.client()
     sm.create_secret(Name="dev/db", SecretString="dev")

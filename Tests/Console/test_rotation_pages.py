@@ -148,8 +148,7 @@ def test_missing_permissions_are_named(console, window, reader, user, node, name
     console.assert_no_text(MARKUP)
     console.assert_not_offered("Rotate now", "secretsmanager:RotateSecret")
     console.assert_not_offered("Turn off", "secretsmanager:CancelRotateSecret")
-    console.go("rotation", "setup", secret=f"{name}/db", kind="generated")
-    console.assert_not_offered("Create the function", "lambda:GetFunctionConfiguration")
+    console.assert_not_offered("Change set-up", "secretsmanager:RotateSecret")
     for view, right in (
         ((), "conclave:ListRotations"),
         (("functions",), "lambda:ListFunctions"),

@@ -1,26 +1,30 @@
-"""Setting up a secret's first rotation in the console, from start to finish."""
+"""The dialog that sets up a rotation, and changes by hand to a rotating login, with PostgreSQL and a runner."""
 
 from __future__ import annotations
 
 import json
 import re
 from datetime import datetime
+from urllib.parse import urlsplit
 
 import pytest
+from browser import HOSTILE
 from looks import check_accessibility
 from playwright.sync_api import expect
 from rotating import own_node
 
 from support.databases import PostgreSQL, running_database
-from support.functions import Invocation, command, register, rotation
+from support.functions import Invocation, call, command, make_role, register, rotation
 from support.identities import document
 from support.marks import LONG
-from support.node import new_value
+from support.node import new_name, new_token, new_value
 from support.runner import running_runner
+from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("rotation")
+pytestmark = [LONG, pytest.mark.about("rotation")]
 
 NO_RUNNER = re.compile("No runner (is running|takes the function)")
+MACHINERY = re.compile(r"\b(function|role|runner)", re.IGNORECASE)
 # Each entry has the form choices, the expected description, the schedule expression, and a pattern for each window's
 # start time.
 SCHEDULES = [
@@ -63,8 +67,55 @@ def iam(node):
     return node.client(service="iam")
 
 
+@pytest.fixture(scope="module")
+def database():
+    with running_database(PostgreSQL) as database:
+        yield database
+
+
+@pytest.fixture
+def runner(node, database, tmp_path):
+    with running_runner(node, tmp_path, "--trust-file", database.authority.file, uses_test_python=False):
+        yield
+
+
 def value_of(sm, name):
-    return json.loads(sm.get_secret_value(SecretId=name)["SecretString"])
+    return sm.get_secret_value(SecretId=name)["SecretString"]
+
+
+def url_of(login):
+    return "postgresql://{username}:{password}@{host}:{port}/{dbname}".format(**login)
+
+
+def login_in(url, first):
+    return first.with_changes(username=urlsplit(url).username, password=urlsplit(url).password)
+
+
+def new_login(database):
+    """Creates a user whose password needs no escaping in a URL."""
+    login = database.new_user().with_changes(password=new_name("word-"))
+    database.set_password(login)
+    return login
+
+
+def registered(node):
+    """Returns the names of all functions and roles."""
+    functions = node.client(service="lambda").list_functions()["Functions"]
+    roles = node.client(service="iam").list_roles()["Roles"]
+    return {each["FunctionName"] for each in functions} | {each["RoleName"] for each in roles}
+
+
+def open_dialog(console, secret, key=None):
+    console.load("secrets", secret, "rotation").sign_in(key).press("Set up rotation")
+    console.assert_text(f"Rotate {secret}")
+    return console.page.locator("dialog")
+
+
+def wait_for_rotation(console, sm, secret, old):
+    console.assert_text("The rotation has begun.")
+    wait_for(lambda: value_of(sm, secret) != old, 60, "the rotation")
+    console.assert_text("Rotates")
+    return value_of(sm, secret)
 
 
 def function_config(node, iam, name):
@@ -83,126 +134,295 @@ def function_config(node, iam, name):
     return json.dumps(parts, sort_keys=True).replace(name, "NAME")
 
 
-@LONG
-def test_rotation_setup_can_be_interrupted_and_resumed(console, node, sm, name, tmp_path):
-    sm.create_secret(Name=f"{name}/key", SecretString=json.dumps({"issuer": "shop", "key": "first"}))
+def test_url_rotates_in_place_and_gets_an_administrator_later(console, node, sm, name, database, runner):
+    first, secret, before = new_login(database), f"{name}/app/DATABASE_URL", registered(node)
+    sm.create_secret(Name=secret, SecretString=url_of(first))
+    sm.create_secret(Name=f"{name}/dba/keeper", SecretString=json.dumps(database.administrator))
     console.load("rotation").sign_in().press("Set up rotation")
-    console.enter("Secret", f"{name}/key")
+    console.enter("Secret", secret)
     console.press("Next")
-    console.follow("Random value")
-    console.enter("Function name", f"{name}-key")
+    console.assert_text(f"127.0.0.1:{database.port}", first["username"], "Logins can fail", "conclave run --restart")
+    assert not MACHINERY.findall(console.active_area.inner_text())
+    expect(console.active_area.get_by_role("textbox")).to_have_count(0)
+    check_accessibility(console, "setup-plan")
+    console.choose("Rotate", "Weekly")
+    console.expand("More settings")
+    console.enter("Password length", "40")
+    console.press("Update the plan", "Save and rotate")
+    second = login_in(url := wait_for_rotation(console, sm, secret, url_of(first)), first)
+    assert url == url_of(second) and len(second["password"]) == 40
+    assert database.accepts(second) and not database.accepts(first)
+    single = registered(node) - before
+
+    console.press("Change set-up")
+    console.enter("Administrator's secret", f"{name}/dba/keeper")
+    console.press("Update the plan")
+    console.assert_text("No login fails", f"{first['username']}_clone")
+    check_accessibility(console, "setup-alternating")
+    console.press("Save and rotate")
+    third = login_in(wait_for_rotation(console, sm, secret, url), first)
+    console.assert_text("Every Tuesday from 09:00 UTC")
+    assert (third["username"], len(third["password"])) == (f"{first['username']}_clone", 40)
+    assert database.accepts(third) and database.accepts(second)
+    assert len(single) == len(registered(node) - before) == 2 and not single & registered(node)
+    is_shown = any(login["password"] in console.page.content() for login in (first, second, third))
+    assert not is_shown
+
+
+def test_failed_check_leaves_nothing_and_asks_about_tls(window, node, sm, name, database, tmp_path):
+    first, before, console = new_login(database), registered(node), window()
+    sm.create_secret(Name=name, SecretString=(old := f"{url_of(first)}?sslmode=require"))
+    # This runner does not trust the server's certificate.
+    with running_runner(node, tmp_path, uses_test_python=False):
+        open_dialog(console, name)
+        console.press("Save and rotate")
+        console.assert_text("The check failed, so nothing has changed.", "certificate")
+    assert registered(node) == before
+    assert "RotationLambdaARN" not in sm.describe_secret(SecretId=name)
+    check_accessibility(console, "setup-check-failed")
+    console.choose("TLS", "Off")
+    console.press("Update the plan")
+    console.assert_text("The plan needs your answer.")
+    with running_runner(node, tmp_path, "--trust-file", database.authority.file, uses_test_python=False):
+        console.choose("TLS", "Verified, except the host's name")
+        console.press("Update the plan", "Save and rotate")
+        assert database.accepts(login_in(wait_for_rotation(console, sm, name, old), first))
+
+
+def test_login_with_another_function_can_switch_to_the_built_in_one(window, node, sm, name, database, runner):
+    first, console = new_login(database), window()
+    sm.create_secret(Name=name, SecretString=url_of(first))
+    # The function's role may do nothing, so that it leaves the value alone.
+    function = register(node, Role=make_role(node, "secretsmanager:DescribeSecret"))
+    sm.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 7})
+    wait_for(lambda: rotation(node, name)["State"] == "failing", 30, "the rotation to fail")
+    call(node, "AbandonRotation", SecretId=name)
+    console.load("secrets", name, "rotation").sign_in().press("Change set-up")
+    console.assert_text("in the same way as before")
+    console.choose("Engine", "PostgreSQL")
+    console.press("Update the plan", "Save and rotate")
+    assert database.accepts(login_in(wait_for_rotation(console, sm, name, url_of(first)), first))
+    assert function.split(":")[-1] in registered(node)
+
+
+def test_only_the_plan_on_display_is_applied(window, node, sm, name, database, tmp_path):
+    logins, before, console = [new_login(database) for _ in range(3)], registered(node), window()
+    sm.create_secret(Name=name, SecretString=url_of(logins[0]))
+    dialog = open_dialog(console, name)
+    sm.put_secret_value(SecretId=name, SecretString=url_of(logins[1]))
+    console.press("Save and rotate")
+    console.assert_text("The plan has changed", logins[1]["username"])
+
+    # The value changes again between the check and the switch.
+    def edit_before_planning(route):
+        if "PlanRotation" in str(route.request.headers) and registered(node) != before:
+            sm.put_secret_value(SecretId=name, SecretString=url_of(logins[2]))
+        route.fallback()
+
+    console.page.route("**/*", edit_before_planning)
+    console.press("Save and rotate")
+    expect(dialog.get_by_role("status").last).to_contain_text(re.compile("Checking"))
+    with running_runner(node, tmp_path, "--trust-file", database.authority.file, uses_test_python=False):
+        console.assert_text("The plan has changed", logins[2]["username"])
+    assert registered(node) == before and all(database.accepts(login) for login in logins)
+
+
+def test_interrupted_setup_is_completed_and_a_cancelled_one_is_removed(window, fresh_node, database):
+    node, sm, console = fresh_node, fresh_node.client(), window(fresh_node)
+    sm.create_secret(Name="db", SecretString=url_of(database.login("shop")))
+    dialog = open_dialog(console, "db")
+    console.assert_text(NO_RUNNER, f"conclave function runner --endpoint-url '{node.endpoint}' --region {node.region}")
+    check_accessibility(console, "setup-no-runner")
+    console.press("Save and rotate")
+    expect(dialog).to_contain_text("Checking.")
+    left = registered(node)
+    console.page.reload()
+    console.press("Set up rotation", "Save and rotate")
+    expect(dialog).to_contain_text("Checking.")
+    assert registered(node) == left and len(left) == 2
+    dialog.get_by_role("button", name="Cancel").click()
+    console.assert_text("The set-up was cancelled.")
+    assert registered(node) == set() and rotation(node, "db")["State"] == "off"
+
+
+def test_member_and_copies_are_asked_about_only_when_needed(console, sm, name, database, runner):
+    first, other = new_login(database), new_login(database)
+    members = {"DATABASE_URL": url_of(first), HOSTILE: url_of(other), "LOG_LEVEL": "info"}
+    sm.create_secret(Name=f"{name}/env", SecretString=json.dumps(members))
+    sm.create_secret(Name=f"{name}/DIRECT_URL", SecretString=url_of(first))
+    open_dialog(console, f"{name}/env")
+    expect(console.control("Login", "combobox")).to_contain_text(HOSTILE)
+    expect(console.page.locator("#planted")).to_have_count(0)
+    console.choose("Login", "DATABASE_URL")
+    console.press("Update the plan")
+    console.assert_text("Copies of the password would stop working.", f"{name}/DIRECT_URL")
+    check_accessibility(console, "setup-copies")
+    console.tick("Rotate although the copies stop working")
+    console.press("Update the plan", "Save and rotate")
+    rotated = json.loads(wait_for_rotation(console, sm, f"{name}/env", json.dumps(members)))
+    assert database.accepts(login_in(rotated["DATABASE_URL"], first))
+    assert {**rotated, "DATABASE_URL": url_of(first)} == members
+
+
+def test_bare_password_asks_for_what_its_siblings_lack(window, sm, name, database, runner):
+    first, secret, console = new_login(database), f"{name}/DB_PASSWORD", window()
+    sm.create_secret(Name=secret, SecretString=first["password"])
+    sm.create_secret(Name=f"{name}/DB_USER", SecretString=first["username"])
+    sm.create_secret(Name=f"{name}/DB_CONNECTION", SecretString="pgsql")
+    open_dialog(console, secret)
+    console.enter("Host", f"127.0.0.1:{database.port}/shop")
+    console.press("Update the plan")
+    console.assert_text(first["username"], "Logins can fail")
+    expect(console.control("Administrator's secret", "combobox")).to_have_count(0)
+    console.press("Save and rotate")
+    assert database.accepts(first.with_changes(password=wait_for_rotation(console, sm, secret, first["password"])))
+
+
+def test_refused_value_is_not_offered_a_random_one(window, sm, name):
+    sm.create_secret(Name=name, SecretString="host=db.example.org user=shop password=hunter2 dbname=shop")
+    console = window()
+    open_dialog(console, name)
+    console.assert_text("This value cannot rotate where it is.", "docs/use/run.md#map-variables")
+    console.assert_no_text("hunter2")
+    expect(console.active_area.get_by_role("button")).to_have_text(["Update the plan", "Cancel"])
+    expect(console.control("New values", "combobox")).to_be_hidden()
+    check_accessibility(console, "setup-refused")
+
+
+def test_older_runner_makes_the_dialog_ask_for_the_upgrade(window, fresh_node, database):
+    fresh_node.client().create_secret(Name="db", SecretString=url_of(database.login("shop")))
+    call(fresh_node, "ReceiveInvocations", ReceiptId=new_token(), Runner="elderly")
+    console = window(fresh_node)
+    open_dialog(console, "db")
+    console.assert_text("Finish the upgrade first.", "elderly")
+    expect(console.control("Save and rotate")).to_have_count(0)
+
+
+def test_rollback_is_confirmed_and_a_refused_login_is_never_green(console, node, sm, name, database, runner):
+    secret = f"{name}/prod/DATABASE_URL"
+    first = sm.create_secret(Name=secret, SecretString=url_of(new_login(database)))["VersionId"]
+    sm.create_secret(Name=f"{name}/dev/DATABASE_URL", SecretString="sqlite://")
+    assert command(node, "secret", "rotate", secret, "--every", "30d", "--yes").returncode == 0
+    working = value_of(sm, secret)
+    console.load("secrets", secret, "rotation").sign_in().press("Check the login")
+    console.assert_text("The check passed")
+    console.follow("Versions")
+    console.press(f"Make current {first}")
+    console.assert_text("the database's password does not change")
+    check_accessibility(console, "rollback")
+    assert value_of(sm, secret) == working
+    console.press("Make current")
+    console.assert_text("The database refuses the current password", "Login refused")
+    console.assert_no_text("The check passed")
+    expect(console.active_area.locator("main .good")).to_have_count(0)
+    check_accessibility(console, "rotation-refused")
+    for address, query in (
+        (("secrets",), {"folder": f"{name}/prod/"}),
+        (("rotation",), {}),
+        (("environments",), {"folders": f"{name}/dev/ {name}/prod/"}),
+    ):
+        console.go(*address, **query)
+        row = console.row("DATABASE_URL" if query else secret)
+        expect(row).to_contain_text("Login refused")
+        expect(row.locator(".good")).to_have_count(0)
+    console.go("secrets", secret, "rotation")
+    console.press("Undo the change")
+    console.assert_text("The check passed", "Rotates")
+    assert value_of(sm, secret) == working
+    console.follow("Overview")
+    console.press("Edit value")
+    console.assert_text("the database's password does not change")
+
+
+def test_random_value_replaces_one_key(console, sm, name, runner):
+    sm.create_secret(Name=name, SecretString=(old := json.dumps({"issuer": "shop", "key": "first"})))
+    open_dialog(console, name)
+    console.choose("Replace", "One key of a JSON value")
     console.enter("Key", "key")
+    assert not MACHINERY.findall(console.active_area.inner_text().replace("An existing function", ""))
+    check_accessibility(console, "setup-random")
     console.expand("More settings")
     console.enter("Password length", "48")
-    console.press("Create the function")
-    console.assert_text(
-        "The function is created.",
-        NO_RUNNER,
-        f"conclave function runner --endpoint-url '{node.endpoint}' --region {node.region}",
-    )
-
-    console.go("secrets", f"{name}/key", "rotation")
-    console.page.reload()
-    console.assert_text("A set-up is half done.", "Rotation is off")
-    console.follow("Continue the set-up")
-    console.press("Check the login")
-    console.assert_text("The check waits for a runner.")
-    with running_runner(node, tmp_path, "--function", f"{name}-key"):
-        console.assert_text("The check passed")
-        console.assert_no_text("No runner")
-        console.press("Choose a schedule")
-        console.assert_text("Every 30 days")
-        console.press("Turn on rotation")
-        console.assert_text("Rotates", "Succeeded", "Every 30 days")
-    value = value_of(sm, f"{name}/key")
+    console.press("Save and rotate")
+    value = json.loads(wait_for_rotation(console, sm, name, old))
     assert (value["issuer"], len(value["key"])) == ("shop", 48)
 
 
-@LONG
 @pytest.mark.parametrize(
     ("kind", "entries", "options"),
     [
-        ("Valkey or Redis", {"Administrator's secret": "{}/keeper"}, "--kind valkey --read-secret {}/keeper"),
         (
             "HTTPS endpoint",
             {"URL": "https://rotate.example.org/step", "Signing secret": "{}/keeper"},
             "--kind url --read-secret {0}/keeper --env "
             "URL=https://rotate.example.org/step --env SIGNING_SECRET={0}/keeper",
         ),
-        ("Random value", {}, "--kind generated --env JSON_KEY=password"),
-        ("PostgreSQL, one user", {}, "--kind postgresql-single-user"),
-        ("MySQL or MariaDB, one user", {}, "--kind mysql-single-user"),
         (
             "PostgreSQL, personal login",
             {"Administrator's secret": "{}/keeper", "Database role": "readers"},
             "--kind postgresql-personal-user --read-secret {}/keeper --env MEMBER_OF=readers",
         ),
-        (
-            "MySQL or MariaDB, alternating users",
-            {"Administrator's secret": "{}/keeper"},
-            "--kind mysql-alternating-users --read-secret {}/keeper",
-        ),
     ],
 )
-def test_console_creates_the_same_function_as_the_cli(window, node, sm, iam, name, kind, entries, options):
+def test_console_creates_the_same_function_as_the_cli(window, fresh_node, name, kind, entries, options):
+    node, console = fresh_node, window(fresh_node)
     for secret in ("app", "keeper"):
-        sm.create_secret(Name=f"{name}/{secret}", SecretString='{"port": 12345678901234567890}')
-    console = window().load("rotation", "setup", secret=f"{name}/app").sign_in()
-    console.follow(kind)
+        node.client().create_secret(Name=f"{name}/{secret}", SecretString='{"username": "alice"}')
+    dialog = open_dialog(console, f"{name}/app")
+    console.choose("New values", kind)
+    console.expand("More settings")
     for label, text in {"Function name": "page-{}", **entries}.items():
         console.enter(label, text.format(name))
-    console.press("Create the function")
-    console.assert_text(
-        "The function is created.", "--allow-url-host=rotate.example.org" if "URL" in entries else NO_RUNNER
-    )
+    check_accessibility(console, f"setup-{options.split()[1]}")
+    console.press("Save and rotate")
+    expect(dialog).to_contain_text("--allow-url-host=rotate.example.org" if "URL" in entries else NO_RUNNER)
+    Invocation(node, f"page-{name}").end()
+    console.assert_text("The rotation has begun.")
     made = command(
         node, "function", "create", f"shell-{name}", "--secret", f"{name}/app", *options.format(name).split()
     )
     assert made.returncode == 0, made.stderr
+    iam = node.client(service="iam")
     assert function_config(node, iam, f"page-{name}") == function_config(node, iam, f"shell-{name}")
-    named = {"masterarn": f"{name}/keeper"} if "Administrator's secret" in entries and "personal" not in kind else {}
-    assert value_of(sm, f"{name}/app") == {"port": 12345678901234567890, **named}
 
 
-@LONG
-def test_denied_function_creation_leaves_no_role_and_no_new_value(window, user, node, sm, iam, name):
-    sm.create_secret(Name=name, SecretString='{"masterarn": "former"}')
-    sm.create_secret(Name=f"{name}/keeper", SecretString=new_value())
-    key = user(document(["secretsmanager:*", "iam:*", "lambda:*"], Resource="*"))
-    refusal = {"Effect": "Deny", "Action": "lambda:AddPermission", "Resource": f"arn:aws:lambda:*:*:function:{name}"}
-    iam.put_user_policy(
-        UserName=key["UserName"],
-        PolicyName="deny",
-        PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [refusal]}),
-    )
-    console = window().load("rotation", "setup", secret=name, kind="valkey").sign_in(key)
-    console.enter("Administrator's secret", f"{name}/keeper")
-    console.press("Create the function")
-    console.assert_text("You are not allowed to do this.", "lambda:AddPermission")
-    assert name not in str([iam.list_roles()["Roles"], node.client(service="lambda").list_functions()["Functions"]])
-    assert value_of(sm, name) == {"masterarn": "former"}
+def test_missing_rights_are_named_first_and_an_own_role_needs_fewer(window, user, node, sm, name, database, runner):
+    sm.create_secret(Name=name, SecretString=(old := url_of(new_login(database))))
+    key = user(document(["secretsmanager:*", "conclave:*", "lambda:*", "iam:PassRole", "iam:GetRole"], Resource="*"))
+    role, before, console = make_role(node), registered(node), window()
+    open_dialog(console, name, key)
+    console.press("Save and rotate")
+    console.assert_text("Nothing was changed.", "iam:CreateRole, iam:UpdateAssumeRolePolicy, iam:PutRolePolicy.")
+    assert registered(node) == before
+    console.expand("More settings")
+    console.enter("ARN of your own role", role)
+    console.press("Save and rotate")
+    wait_for_rotation(console, sm, name, old)
+    assert len(registered(node) - before) == 1
 
 
-@LONG
 def test_existing_function_is_granted_its_missing_permissions(console, node, sm, name):
     sm.create_secret(Name=name, SecretString=new_value())
     assert command(node, "function", "create", name, "--kind", "generated", "--secret", "another").returncode == 0
     node.client(service="lambda").remove_permission(FunctionName=name, StatementId="rotation")
-    console.load("secrets", name, "rotation").sign_in().press("Set up rotation")
-    console.follow("An existing function")
+    open_dialog(console, name)
+    console.choose("New values", "An existing function")
     console.choose("Function", f"{name} · Random value")
-    console.press("Next", "Check the login", "Let Secrets Manager invoke it", "Let it rotate this secret")
+    console.press("Save and rotate", "Let Secrets Manager invoke it", "Let it rotate this secret")
     Invocation(node, name).end("Login failed: <b>no</b> such user")
     console.assert_text("The check failed", "<b>no</b> such user", "Check the user, the password")
-    expect(console.control("Skip the check")).to_be_visible()
-    assert command(node, "function", "delete", name).returncode == 0
+    assert name in registered(node)
 
 
-@LONG
 def test_schedule_preview_matches_the_nodes_dates(console, node, sm, name):
     function = register(node).split(":")[-1]
     sm.create_secret(Name=name, SecretString=new_value())
-    console.load("rotation", "setup", secret=name, function=function, step="schedule").sign_in()
+    open_dialog(console, name)
+    console.choose("New values", "An existing function")
+    console.choose("Function", f"{function} · Random value")
+    console.expand("More settings")
+    console.tick("Skip the check")
+    console.expand("Window and next dates")
 
     def column(number):
         times = console.active_area.locator(f".dates td:nth-child({number}) time:first-child").evaluate_all(
@@ -226,7 +446,7 @@ def test_schedule_preview_matches_the_nodes_dates(console, node, sm, name):
     console.tick("Also rotate now")
     console.assert_text("29 Feb")
     shown = column(1)[0]
-    console.press("Turn on rotation")
+    console.press("Save")
     Invocation(node, function).end()
     console.assert_text("The check passed", "Not rotated yet", "within 2 hours")
     found = rotation(node, name)
@@ -237,71 +457,19 @@ def test_schedule_preview_matches_the_nodes_dates(console, node, sm, name):
     )
 
 
-@LONG
-def test_postgresql_rotation_works_end_to_end(console, node, sm, name, tmp_path):
-    with (
-        running_database(PostgreSQL) as database,
-        running_runner(node, tmp_path, "--trust-file", database.authority.file, "--function", f"{name}-app"),
-    ):
-        first = database.new_user()
-        sm.create_secret(Name=f"{name}/keeper", SecretString=json.dumps(database.administrator))
-        sm.create_secret(Name=f"{name}/app", SecretString=json.dumps(first.with_changes(password=new_value())))
-        console.load("secrets", f"{name}/app", "rotation").sign_in().press("Set up rotation")
-        console.follow("PostgreSQL, alternating users")
-        console.enter("Function name", f"{name}-app")
-        console.enter("Administrator's secret", f"{name}/keeper")
-        console.press("Create the function", "Check the login")
-        console.assert_text("The check failed", "Login failed")
-        sm.put_secret_value(
-            SecretId=f"{name}/app",
-            SecretString=json.dumps({**value_of(sm, f"{name}/app"), "password": first["password"]}),
-        )
-        console.press("Check the login")
-        console.assert_text("The check passed")
-        console.press("Choose a schedule")
-        console.choose("Rotate", "Weekly")
-        console.press("Turn on rotation")
-        console.assert_text("Rotates", "Succeeded", "Every Tuesday from 09:00 UTC")
-        second = first.with_changes(**value_of(sm, f"{name}/app"))
-        assert (
-            second["username"] == f"{first['username']}_clone" and database.accepts(second) and database.accepts(first)
-        )
-        is_shown = any(login["password"] in console.page.content() for login in (first, second))
-        assert not is_shown
-
-
-@LONG
-def test_accessibility_and_layout(window, node, sm):
-    secret = "prod/payments/orders-db"
-    for each in (secret, "prod/payments/db-admin"):
-        sm.create_secret(Name=each, SecretString=json.dumps({"engine": "postgres", "password": new_value()}))
-    console = window().load("rotation", "setup").sign_in()
-    check_accessibility(console, "setup-secret")
-    console.go("rotation", "setup", secret=secret)
-    check_accessibility(console, "setup-kind")
-    for kind in ("url", "generated", "postgresql-alternating-users"):
-        console.go("rotation", "setup", secret=secret, kind=kind)
-        console.expand("More settings")
-        check_accessibility(console, f"setup-{kind}")
-    console.enter("Administrator's secret", "prod/payments/db-admin")
-    console.press("Create the function", "Check the login")
-    check_accessibility(console, "setup-check-waiting")
-    Invocation(node, "prod-payments-orders-db").end('Login failed: password authentication failed for user "orders"')
-    console.assert_text("The check failed")
-    check_accessibility(console, "setup-check-failed")
-    console.press("Skip the check")
-    console.choose("Rotate", "On a weekday of the month")
-    check_accessibility(console, "setup-schedule")
-    console.go("rotation", "setup", secret=secret, kind="existing")
-    check_accessibility(console, "setup-existing")
-    console.go("secrets", secret, "rotation")
-    check_accessibility(console, "rotation-half-done")
-
-
-@LONG
 def test_suggested_function_name_is_not_taken(window, node, sm, name):
-    short = name[:20]
+    short, console = name[:20], window()
     sm.create_secret(Name=short, SecretString="x")
     assert command(node, "function", "create", short, "--secret", short, "--kind", "generated").returncode == 0
-    console = window().load("rotation", "setup", secret=short, kind="generated").sign_in()
+    open_dialog(console, short)
+    console.expand("More settings")
     expect(console.control("Function name", "textbox")).to_have_value(f"{short}-2")
+
+
+def test_bookmarks_of_the_setup_lead_to_its_button(window, sm, name):
+    sm.create_secret(Name=name, SecretString="x")
+    console = window().load("rotation", "setup", secret=name, kind="generated").sign_in()
+    console.assert_text("Rotation is off.")
+    console.go("rotation", "setup")
+    console.press("Set up rotation")
+    console.assert_text("Which secret?")

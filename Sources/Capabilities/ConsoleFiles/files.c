@@ -342,6 +342,9 @@ static const ConsoleFile files[] = {
     {"requests/waiting.js", (Text){
         #embed "pages/requests/waiting.js" suffix(, 0)
     }},
+    {"rotation/apply.js", (Text){
+        #embed "pages/rotation/apply.js" suffix(, 0)
+    }},
     {"rotation/check.js", (Text){
         #embed "pages/rotation/check.js" suffix(, 0)
     }},
@@ -356,6 +359,9 @@ static const ConsoleFile files[] = {
     }},
     {"rotation/lambda.js", (Text){
         #embed "pages/rotation/lambda.js" suffix(, 0)
+    }},
+    {"rotation/plan.js", (Text){
+        #embed "pages/rotation/plan.js" suffix(, 0)
     }},
     {"rotation/role.js", (Text){
         #embed "pages/rotation/role.js" suffix(, 0)

@@ -16,6 +16,7 @@ const PHRASES = {
   RestoreSecret: "restored",
   EndSecretVersionDelete: "permanently removed",
   RotateSecret: "set up or started the rotation of",
+  PlanRotation: "planned the rotation of",
   CancelRotateSecret: "turned off the rotation of",
   RotationStarted: "started to rotate",
   RotationSucceeded: "rotated",

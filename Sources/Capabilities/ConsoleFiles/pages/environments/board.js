@@ -26,14 +26,14 @@ const VIEWS = { All: "entry", Missing: "isMissing", Shared: "isShared", Differen
 const VIEW_TONES = { Missing: "bad", Shared: "warn" };
 
 /**
- * Returns the rows to list, each JSON secret followed by its members, and the number of variables in each view.
- * `pinned` entries stay in any view, so that a row does not vanish while it is worked on.
+ * Returns the rows to list, each JSON secret but a login followed by its members, and the number of variables in each
+ * view. `pinned` entries stay in any view, so that a row does not vanish while it is worked on.
  */
 function filterRows(all, text, view, pinned) {
   const matches = (name) => name.toLowerCase().includes(text.toLowerCase());
   const totals = Object.fromEntries(Object.keys(VIEWS).map((name) => [name, 0]));
   const rows = all.flatMap((row) => {
-    const variables = (row.members.length ? row.members : [row]).filter((each) => matches(row.entry.name) || matches(each.key));
+    const variables = (row.members.length && !row.isLogin ? row.members : [row]).filter((each) => matches(row.entry.name) || matches(each.key));
     for (const [name, flag] of Object.entries(VIEWS)) totals[name] += variables.filter((each) => each[flag]).length;
     const shown = variables.filter((each) => each[VIEWS[view]] || pinned.has(row.entry.name));
     const isShown = shown.length > 0 || (variables.length > 0 && row[VIEWS[view]]);

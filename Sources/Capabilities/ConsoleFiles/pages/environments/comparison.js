@@ -183,13 +183,18 @@ function newRow(entry, key, changes) {
   };
 }
 
-/** Returns the row of each entry, sorted by name. Its `members` are the rows of the JSON members known so far. */
+/**
+ * Returns the row of each entry, sorted by name. Its `members` are the rows of the JSON members known so far. A row that
+ * `isLogin` is listed without them, so it reports their shared credentials.
+ */
 export function buildRows(entries, changes) {
   return [...entries.keys()].sort().flatMap((name) => {
     const entry = entries.get(name);
     if (!entry.slots.some((slot) => changes.has(slot.name) || slot.exists)) return [];
     const known = entry.slots.flatMap((slot) => [summaries.get(slot.secret?.ARN), changes.get(slot.name)?.summary]);
     const keys = [...new Set(known.flatMap((summary) => [...(summary?.digests.keys() ?? [])]))].filter((key) => key !== WHOLE);
-    return { ...newRow(entry, WHOLE, changes), members: keys.sort().map((key) => newRow(entry, key, changes)) };
+    const row = { ...newRow(entry, WHOLE, changes), members: keys.sort().map((key) => newRow(entry, key, changes)) };
+    const isLogin = known.some((summary) => summary?.isLogin);
+    return isLogin ? { ...row, isLogin, isShared: row.members.some((member) => member.isShared) } : row;
   });
 }

@@ -1,8 +1,10 @@
 // Renders one page of rows as a table, with a column for each folder.
 
-import { isReplica } from "../secrets/badges.js";
+import { load } from "../frame.js";
+import { isReplica, rotationBadge } from "../secrets/badges.js";
 import { marked } from "../secrets/list-rows.js";
 import { valueText } from "../secrets/list-value.js";
+import { needs } from "../secrets/needs.js";
 import { button, copy, say } from "../ui/actions.js";
 import { breakable, fill, h } from "../ui/dom.js";
 import { icon, iconButton } from "../ui/icons.js";
@@ -108,7 +110,14 @@ export function newGrid(board) {
     const isWhole = key === WHOLE && secret && !secret.DeletedDate;
     if (isStaged) return badge("Staged", "staged");
     if (isWhole && isReplica(secret)) return badge("Replica");
-    return isWhole && secret.RotationEnabled && h("span.quiet.rotates", { role: "img", "aria-label": "Rotates", title: "Rotates" }, icon("rotates"));
+    return isWhole && rotationBadge(secret);
+  }
+
+  function rotationButton(row, cell) {
+    const { secret } = cell.slot;
+    if (cell.key !== WHOLE || !hasValue(cell) || !secret || isReplica(secret) || !(secret.RotationEnabled || row.isLogin)) return undefined;
+    const open = async () => (await load("rotation/setup.js")).openSetup(secret.ARN);
+    return iconButton("rotates", "Rotate", open, { of: cellName(cell), needs: needs(secret, "RotateSecret") });
   }
 
   function valueCell(row, column) {
@@ -116,7 +125,7 @@ export function newGrid(board) {
     const shown = hasValue(cell) && revealerOf(cell);
     const copier = shown && iconButton("copy", "Copy", () => copy(read(cell).then((part) => part.text)), { of: cellName(cell) });
     const content = shown ? [letter(row, cell), shown.place] : LABELS[cell.state](cell);
-    const buttons = h(".icon-buttons", shown && shown.toggle, copier, changeButtons(row, column), requestControl(board, cell));
+    const buttons = h(".icon-buttons", rotationButton(row, cell), shown && shown.toggle, copier, changeButtons(row, column), requestControl(board, cell));
     const classes = [cell.isStaged && "staged", cell.slot.isProduction && "in-production", closedColumns[column] && "closed"].filter(Boolean);
     return h(["td", ...classes].join("."), { "data-label": board.labels[column] }, h(".cell", h(".cell-value", content, marks(cell)), buttons));
   }
@@ -142,9 +151,9 @@ export function newGrid(board) {
     const name = row.key === WHOLE ? row.entry.name || "(the folder's own name)" : row.key;
     const label = h("span", row.key !== WHOLE && h("span.unseen", `${row.entry.name} `), marked(name, text));
     const all = row.cells.some(hasValue) && iconButton("reveal", "Reveal or hide the row", () => revealRow(row), { of: rowName(row) });
-    const title = h(".cell-value", label, row.members?.length > 0 && h("small", count(row.members.length, "member")));
+    const title = h(".cell-value", label, row.members?.length > 0 && h("small", row.isLogin ? "login" : count(row.members.length, "member")));
     return h(
-      `tr.${row.key !== WHOLE ? "member" : row.members.length ? "object" : ""}`,
+      `tr.${row.key !== WHOLE ? "member" : row.members.length && !row.isLogin ? "object" : ""}`,
       { "data-name": rowName(row), onclick: () => board.pin(row.entry) },
       h("th", { scope: "row" }, h(".cell", title, h(".icon-buttons", all))),
       row.cells.map((_, column) => valueCell(row, column)),

@@ -45,6 +45,9 @@ export const partOf = (value, key) => partsOf(value, [key]).get(key);
 const identity = (part) => [part?.text, Boolean(part?.isBinary), Boolean(part?.isJSON)];
 export const isSamePart = (one, other) => identity(one).every((each, index) => each === identity(other)[index]);
 
+/** Whether a JSON object is a database login in AWS's form, and not a set of variables. */
+const isLogin = (members) => Boolean(members?.has("password")) && (members.has("engine") || (members.has("username") && members.has("host")));
+
 /**
  * Returns `digests`, a map from WHOLE and each member's key to a digest, and `credentials`, the keys whose parts look
  * like credentials. JSON of equal meaning has equal digests.
@@ -55,7 +58,7 @@ export async function summarize(value, name) {
   const digests = await Promise.all([...(members ?? [])].map(async ([key, part]) => [key, await digest(...meaning(part, part.isJSON))]));
   const whole = meaning(value, !value.isBinary);
   const credentials = new Set([...(members ?? [[WHOLE, value]])].filter(([key, part]) => isCredential(key || name, part)).map(([key]) => key));
-  return { version: value.version, isObject: Boolean(members), credentials, digests: new Map([[WHOLE, await digest(...whole)], ...digests]) };
+  return { version: value.version, isObject: Boolean(members), isLogin: isLogin(members), credentials, digests: new Map([[WHOLE, await digest(...whole)], ...digests]) };
 }
 
 export async function readValue(secret) {

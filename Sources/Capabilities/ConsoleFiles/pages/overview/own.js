@@ -4,6 +4,7 @@
 import { now } from "../api/node.js";
 import { conclave } from "../api/services.js";
 import { accountOf, session } from "../api/session.js";
+import { isLoginRefused } from "../secrets/badges.js";
 import { h } from "../ui/dom.js";
 import { card, count, link, quiet } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
@@ -36,6 +37,7 @@ function findingsOf(secret) {
   const isOverdue = secret.RotationEnabled && secret.RotationState === "idle" && secret.NextRotationDate < seconds;
   const isExpiring = end > seconds && end < seconds + NOTICE_SECONDS;
   return [
+    isLoginRefused(secret) && finding("rotation-lockout", "The database refuses the current password, so applications cannot log in.", { severity: "critical" }),
     isFailing && finding("rotation-failing", "The rotation fails, so the secret keeps its old value.", { since: failingSince }),
     !isFailing && isOverdue && finding("rotation-overdue", "The rotation is overdue.", { since: secret.NextRotationDate }),
     end <= seconds && finding("secret-expired", "The secret has expired.", { since: end }),

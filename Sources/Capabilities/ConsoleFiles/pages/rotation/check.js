@@ -5,16 +5,20 @@ import { now } from "../api/node.js";
 import { conclave } from "../api/services.js";
 import { button } from "../ui/actions.js";
 import { fill, h, notice } from "../ui/dom.js";
-import { ago, live } from "../ui/layout.js";
-import { problem } from "../ui/problem.js";
+import { ago } from "../ui/layout.js";
 import { permitRotation } from "./lambda.js";
 import { extendRole, hasOwnRole } from "./role.js";
 import { knownRunners, runnerNotice } from "./runners.js";
 
+const POLL_MILLISECONDS = 500;
+/** A connected runner has taken the check by then. */
+const POLLS_BEFORE_ADVICE = 4;
+/** Marks the only failed check that does not predict a failed rotation. `conclave-database` writes it. */
+const REPAIRABLE = "a rotation repairs";
 /** Maps phrases in the built-in functions' error messages to advice. */
 const ADVICE = {
   "The secret cannot be rotated": "Edit the secret's value, then check again.",
-  "The secret does not hold a JSON": "Store a JSON object. For a random plain value, create another function that replaces the whole value.",
+  "The secret does not hold a JSON": "Store a JSON object. For a random plain value, choose to replace the whole value.",
   "Network failed": "Check host, port and firewall. The runner connects to the server, not the nodes.",
   "Connection failed": "Check the server's certificate, and the runner's --trust-file.",
   "Login failed": "Check the user, the password and the database in the secret, and whom the server admits.",
@@ -43,12 +47,9 @@ function resultOf(rotation, version) {
   return last ?? { Kind: "testFailed", Date: now() / 1000, Detail: "Newer events have replaced the result. Check again." };
 }
 
-/**
- * Renders a check's result. `isFresh` means that the caller has just run the check. An earlier success may apply to
- * another function or value, so it is not shown in green.
- */
-export function resultNotice({ Kind, Detail, Date }, { isFresh } = {}) {
-  if (Kind === "testSucceeded") return notice(isFresh ? "good" : "", ["The check passed ", ago(Date), "."], Detail && h("p", Detail));
+/** Renders the result of an earlier check. A success is not green, since the database may have changed since. */
+export function resultNotice({ Kind, Detail, Date }) {
+  if (Kind === "testSucceeded") return notice("", ["The check passed ", ago(Date), "."], Detail && h("p", Detail));
   return notice("bad", ["The check failed ", ago(Date), "."], errorText(Detail));
 }
 
@@ -70,40 +71,29 @@ function remedy(error, secret, fn, again) {
 }
 
 /**
- * Creates the check's button and result area. `fn` has at least `FunctionName` and `FunctionArn`. `onResult` receives
- * whether the latest check passed.
+ * Checks the login with the function `fn`, and shows the progress in `place`, which is part of a form. Throws unless a
+ * rotation can succeed; the error may have a `view` to show. Gives up once `isWanted` returns false.
  */
-export async function checker(secret, fn, onResult) {
-  const place = h(".stack.outcome", { role: "status" });
-  let isKnown;
-  const runners = await live(knownRunners, drawRunners, Boolean);
-
-  function drawRunners(known) {
-    isKnown = Boolean(known);
-    return runnerNotice(known, { name: fn.FunctionName, fn });
-  }
-
-  function draw({ result, state }) {
-    onResult(result?.Kind === "testSucceeded");
-    if (result) return resultNotice(result, { isFresh: true });
-    if (state === "running") return notice("", "A runner is checking the login.");
-    return [notice("", "The check waits for a runner."), !isKnown && runnerNotice(undefined, { fn, isWaiting: true })];
-  }
-
-  async function run() {
-    onResult(false);
-    try {
-      const version = await startCheck(secret, fn.FunctionName);
-      const load = async () => {
-        const rotation = await conclave("DescribeRotation", { SecretId: secret.ARN });
-        return { result: resultOf(rotation, version), state: rotation.State };
-      };
-      fill(place, await live(load, draw, ({ result }) => !result));
-    } catch (error) {
-      fill(place, remedy(error, secret, fn, run) ?? problem(error));
+export async function checkLogin(secret, fn, place, isWanted) {
+  const SecretId = secret.ARN;
+  const version = await startCheck(secret, fn.FunctionName).catch((error) => {
+    throw Object.assign(error, { view: remedy(error, secret, fn, () => place.closest("form").requestSubmit()) });
+  });
+  fill(place, notice("", "Checking. No password changes meanwhile."));
+  for (let polls = 1; ; polls++) {
+    await new Promise((resolve) => setTimeout(resolve, POLL_MILLISECONDS));
+    const rotation = await conclave("DescribeRotation", { SecretId });
+    const result = resultOf(rotation, version);
+    if (result?.Kind === "testSucceeded" || result?.Detail.includes(REPAIRABLE)) return;
+    if (result) throw Object.assign(new Error(result.Detail), { view: notice("bad", "The check failed, so nothing has changed.", errorText(result.Detail)) });
+    if (!isWanted()) {
+      // A waiting check would otherwise run later. With `Checking`, the version belongs to a real rotation.
+      if (!rotation.Checking && rotation.VersionId === version) await conclave("AbandonRotation", { SecretId }).catch(() => {});
+      throw new Error("The set-up was cancelled.");
+    }
+    if (polls === POLLS_BEFORE_ADVICE && rotation.State === "waiting") {
+      place.append(h("div", runnerNotice(await knownRunners(), { name: fn.FunctionName, fn, isWaiting: true })));
+      place.scrollIntoView({ block: "nearest" });
     }
   }
-
-  const needs = [...checkNeeds(secret, fn.FunctionArn), ["conclave:DescribeRotation", secret.ARN]];
-  return { content: [runners, place], starter: button("Check the login", run, { tone: "primary", needs }) };
 }

@@ -4,7 +4,7 @@ import { parseARN } from "../api/arn.js";
 import { call } from "../api/client.js";
 import { missingRight } from "../api/rights.js";
 import { all, unless } from "../api/services.js";
-import { hasOwnRole, makeRole, removeRole } from "./role.js";
+import { arnOf, hasOwnRole, makeRole, removeRole, roleARN } from "./role.js";
 
 /** Valid names contain no characters that need URL encoding. */
 export const NAME_PATTERN = "[A-Za-z0-9_\\-]{1,64}";
@@ -31,42 +31,47 @@ export async function findFunction(name) {
   return unless("ResourceNotFound", lambda("GetFunctionConfiguration", "GET", `/${name}/configuration`));
 }
 
-/** A function's description names the secret that it was created for, so that any user can resume the setup. */
-export const descriptionFor = (secret) => `Created for ${secret.Name}`.slice(0, 256);
-
 export function permitRotation(name) {
   const permission = { StatementId: "rotation", Action: "lambda:InvokeFunction", Principal: "secretsmanager.amazonaws.com" };
   return lambda("AddPermission", "POST", `/${name}/policy`, permission);
 }
 
+/** Returns the permissions that `createFunction` needs. */
+export function creationNeeds({ name, role }) {
+  const ofRole = ["PassRole", ...(role ? [] : ["CreateRole", "GetRole", "UpdateAssumeRolePolicy", "PutRolePolicy"])];
+  return [
+    ...["GetFunctionConfiguration", "CreateFunction", "AddPermission"].map((action) => [`lambda:${action}`, arnOf("lambda", `function:${name}`)]),
+    ...ofRole.map((action) => [`iam:${action}`, role || roleARN(name)]),
+  ];
+}
+
+const settingsOf = ({ Handler, Role, Environment }) => JSON.stringify([Handler, Role, Object.entries(Environment?.Variables ?? {}).sort()]);
+
 /**
- * Creates the function, its role (unless `role` names one), and the invoke permission for Secrets Manager. Rolls these
- * back on failure.
+ * Creates the function, its role (unless `role` names one), and the invoke permission for Secrets Manager, and returns
+ * the function's configuration. Rolls these back on failure.
  *
- * `prepare` runs once the name is known to be free, and `finish` after everything is created. Either may throw.
+ * The name of a function that `isPlanned` belongs to one secret, so an equal function of that name is left from an
+ * interrupted set-up, and is completed.
  */
-export async function createFunction({ name, kind, description, variables, role, rotating, reading, prepare, finish }) {
-  if (await findFunction(name)) throw new Error(`The function ${name} exists. Choose another name, or go back and use that function.`);
-  await prepare();
+export async function createFunction({ name, kind, variables, role, rotating, reading, isPlanned }) {
+  const settings = { Handler: `conclave.${kind}`, Role: role || roleARN(name), Environment: { Variables: variables } };
+  const found = await findFunction(name);
+  if (found && !(isPlanned && settingsOf(found) === settingsOf(settings))) {
+    throw new Error(`Another function is called ${name}. ${isPlanned ? "Delete it under Rotation, Functions" : "Choose another name under More settings"}.`);
+  }
   try {
-    await lambda("CreateFunction", "POST", "", {
-      FunctionName: name,
-      Description: description,
-      Role: role || (await makeRole(name, rotating, reading)),
-      Runtime: "provided.al2023",
-      Handler: `conclave.${kind}`,
-      Timeout: 30,
-      MemorySize: 256,
-      Environment: { Variables: variables },
-      Code: {},
-    });
-    await permitRotation(name).then(finish).catch(async (error) => {
-      await lambda("DeleteFunction", "DELETE", `/${name}`).catch(() => {});
+    if (!role) await makeRole(name, rotating, reading);
+    const fn = found ?? (await lambda("CreateFunction", "POST", "", { FunctionName: name, Runtime: "provided.al2023", Timeout: 30, MemorySize: 256, Code: {}, ...settings }));
+    // A conflict means that the permission exists.
+    await unless("ResourceConflict", permitRotation(name)).catch(async (error) => {
+      if (!found) await lambda("DeleteFunction", "DELETE", `/${name}`).catch(() => {});
       throw error;
     });
+    return fn;
   } catch (error) {
     // Ignore cleanup failures, so that the original error is reported.
-    if (!role) await findFunction(name).then((found) => found ?? removeRole(name)).catch(() => {});
+    if (!role) await findFunction(name).then((left) => left ?? removeRole(name)).catch(() => {});
     throw error;
   }
 }

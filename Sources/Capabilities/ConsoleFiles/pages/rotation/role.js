@@ -14,7 +14,7 @@ export const arnOf = (service, resource) => ownARN(service, service === "iam" ? 
 
 /** Includes the region, since regions may share roles while each has a function of the same name. */
 const roleName = (functionName) => `${functionName}@${session.region}`;
-const roleARN = (functionName) => arnOf("iam", `role${PATH}${roleName(functionName)}`);
+export const roleARN = (functionName) => arnOf("iam", `role${PATH}${roleName(functionName)}`);
 export const hasOwnRole = (fn) => fn.Role === roleARN(fn.FunctionName);
 
 const allow = (service, actions, Resource) => ({ Effect: "Allow", Action: actions.map((action) => `${service}:${action}`), Resource });
@@ -63,7 +63,7 @@ async function exists(functionName) {
   return found?.Role.Arn === roleARN(functionName);
 }
 
-/** Creates the role and returns its ARN. `rotating` and `reading` are secret names, which may contain `*`. */
+/** Creates the role. `rotating` and `reading` are secret names, which may contain `*`. */
 export async function makeRole(functionName, rotating, reading) {
   const RoleName = roleName(functionName);
   // An existing role may be left over from an interrupted setup, and is reused.
@@ -80,7 +80,6 @@ export async function makeRole(functionName, rotating, reading) {
     ...(keyPatterns.length ? [replicaKeyGrant(keyPatterns)] : []),
   ];
   await iam("PutRolePolicy", { RoleName, PolicyName, PolicyDocument: policy([...secretGrants(rotating, reading, patterns), ...common]) });
-  return roleARN(functionName);
 }
 
 /** Allows the role to rotate one more secret. Manual edits to its policy are preserved. */

@@ -5,13 +5,13 @@ import { conclave } from "../api/services.js";
 import { areaTabs } from "../navigation.js";
 import { button } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
-import { address, ago, card, heading, link, quiet, table } from "../ui/layout.js";
+import { address, ago, asked, card, heading, link, quiet, table } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
 import { functionsView } from "./functions.js";
 import { functionName } from "./lambda.js";
 import { hasRunner, knownRunners, runnerNotice, runnersView } from "./runners.js";
 import { inWords } from "./schedule.js";
-import { setupPage } from "./setup.js";
+import { chooseSecret } from "./setup.js";
 import { clusterPauseNotice, someRotations, stateBadge, usesFunction } from "./state.js";
 
 const VIEWS = new Map([
@@ -21,6 +21,7 @@ const VIEWS = new Map([
 ]);
 /** The list's sort order: a rotation is ranked by the first predicate that it matches. */
 const RANKS = [
+  (each) => each.LockedOut || each.Login === "refused",
   (each) => each.RotationEnabled && each.FailingSince,
   (each) => each.RotationEnabled && each.NextRotationDate * 1000 < now(),
   (each) => ["paused", "waiting", "running"].includes(each.State),
@@ -29,15 +30,20 @@ const RANKS = [
 ];
 
 export async function rotationsPage(view = "") {
-  if (view === "setup") return setupPage();
+  if (view === "setup") return forwardSetup(asked().secret);
   if (!VIEWS.has(view)) throw new Error("There is no page at this address. Choose one in the menu.");
-  const start = () => void (location.hash = address("rotation", "setup"));
-  const actions = button("Set up rotation", start, { tone: "primary", needs: ["secretsmanager:RotateSecret"] });
+  const actions = button("Set up rotation", chooseSecret, { tone: "primary", needs: ["secretsmanager:RotateSecret"] });
   return [
     heading("Rotation", { below: "A function gives a secret a new value on a schedule. Runners execute the functions.", actions }),
     await areaTabs("Parts of rotation", "rotation", view),
     await attempt(VIEWS.get(view)),
   ];
+}
+
+/** Bookmarks of rotation/setup lead to the page that has the button for it. */
+function forwardSetup(secret) {
+  location.replace(secret ? address("secrets", secret, "rotation") : address("rotation"));
+  return heading("Rotation");
 }
 
 const COLUMNS = {

@@ -3,7 +3,7 @@
 import { conclave, secrets } from "../api/services.js";
 import { fill, h } from "../ui/dom.js";
 import { checkbox, checkField, field, input, select } from "../ui/forms.js";
-import { ago, quiet, table, time } from "../ui/layout.js";
+import { ago, fold, quiet, table, time } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
 import { clock, expressionOf, inWords, parse, RHYTHMS, WEEKDAYS, WEEKS } from "./schedule.js";
 
@@ -44,9 +44,9 @@ function dates(rotations) {
 
 /**
  * Creates the editor. `secret` has the current `RotationRules`, if any. `read` returns members of a RotateSecret
- * request.
+ * request. `foldsDates` leaves only the schedule itself in view.
  */
-export async function scheduleEditor(secret, { rotatesNow }) {
+export async function scheduleEditor(secret, { rotatesNow, foldsDates }) {
   const old = secret.RotationRules;
   const [rhythmName, values] = parse(expressionOf(old) ?? "rate(30 days)");
   const controls = makeControls();
@@ -101,13 +101,13 @@ export async function scheduleEditor(secret, { rotatesNow }) {
     timer = setTimeout(showDates, target.type === "number" || target.type === "text" ? TYPING_MILLISECONDS : 0);
   }
 
+  const details = [field("Window in hours", duration, "Optional. Rotations start in its first half."), h(".stack.well", summary, preview)];
   const element = h(
     ".stack.schedule",
     { oninput },
-    h(".columns", field("Rotate", rhythm), field("Window in hours", duration, "Optional. Rotations start in its first half.")),
-    fields,
+    h(".columns", field("Rotate", rhythm), fields),
     checkField("Also rotate now", atOnce),
-    h(".stack.well", summary, preview),
+    foldsDates ? fold("Window and next dates", details) : details,
   );
   await showDates();
   return { element, read };

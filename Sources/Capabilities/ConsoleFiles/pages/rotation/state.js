@@ -9,12 +9,19 @@ import { badge } from "../ui/layout.js";
 const CALLS_AT_ONCE = 4;
 const ROWS_AT_ONCE = 100;
 
+/** The members of DescribeRotation that SearchSecrets has too, there with the prefix "Rotation". */
+const STATE_MEMBERS = ["State", "FailingSince", "LockedOut", "LockoutCause", "Login", "LoginCheck"];
+
+/** Converts a result of SearchSecrets to the form of DescribeRotation. */
+export const asRotation = (secret) => ({ ...secret, ...Object.fromEntries(STATE_MEMBERS.map((member) => [member, secret[`Rotation${member}`]])) });
+
 /** Whether a rotation still needs its function. A paused one does, in order to resume. */
 export const usesFunction = (rotation) => !["off", "replica"].includes(rotation.State);
 
 export function stateBadge(rotation) {
   if (rotation.State === "replica") return badge("Replica");
-  return rotationBadge({ ...rotation, RotationState: rotation.State, RotationFailingSince: rotation.FailingSince }) ?? badge("Off");
+  const asSearched = Object.fromEntries(STATE_MEMBERS.map((member) => [`Rotation${member}`, rotation[member]]));
+  return rotationBadge({ ...rotation, ...asSearched }) ?? badge("Off");
 }
 
 export function clusterPauseNotice(rotation) {

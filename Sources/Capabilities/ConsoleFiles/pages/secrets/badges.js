@@ -21,17 +21,22 @@ export async function withState(secrets) {
   return secrets.map((secret) => ({ ...answer?.SecretList.find((found) => found.ARN === secret.ARN), ...secret }));
 }
 
+export const isLoginRefused = (secret) => Boolean(secret.RotationLockedOut) || secret.RotationLogin === "refused";
+
 /**
- * Returns the rotation badge. It is green only if the last rotation succeeded and the next is neither overdue nor
- * blocked by a cluster-wide pause.
+ * Returns the rotation badge. It is green only if the last rotation succeeded, the login is not in doubt, and the next
+ * rotation is neither overdue nor blocked by a cluster-wide pause.
  */
 export function rotationBadge(secret) {
   const state = secret.RotationState;
   if (secret.DeletedDate || isReplica(secret)) return undefined;
+  if (isLoginRefused(secret)) return badge("Login refused", "bad");
   if (state === "paused") return badge(...UNDER_WAY.paused);
   if (!secret.RotationEnabled || state === "off") return undefined;
   if (state === "failing" || secret.RotationFailingSince) return badge("Rotation failing", "bad");
   if (secret.ClusterPaused) return badge("All rotations paused", "warn");
+  if (secret.RotationLoginCheck === "failed") return badge("Login check failed", "warn");
+  if (secret.RotationLogin || secret.RotationLoginCheck) return badge("Login not checked", "warn");
   if (Object.hasOwn(UNDER_WAY, state)) return badge(...UNDER_WAY[state]);
   if (secret.NextRotationDate * 1000 < now()) return badge("Rotation overdue", "warn");
   if (state !== "idle") return badge("Rotation state unknown");

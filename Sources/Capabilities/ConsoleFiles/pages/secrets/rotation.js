@@ -9,13 +9,14 @@ import { functionName } from "../rotation/lambda.js";
 import { knownRunners, runnerNotice } from "../rotation/runners.js";
 import { rotate, scheduleEditor } from "../rotation/schedule-editor.js";
 import { inWords } from "../rotation/schedule.js";
-import { resumeNotice, setupAddress } from "../rotation/setup.js";
-import { clusterPauseNotice, stateBadge } from "../rotation/state.js";
+import { openSetup } from "../rotation/setup.js";
+import { asRotation, clusterPauseNotice, stateBadge } from "../rotation/state.js";
 import { ask, button, changeButton } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { ago, badge, card, count, facts, live, quiet, table, time } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
 import { withState } from "./badges.js";
+import { currentVersion } from "./value.js";
 
 const EVENTS = {
   started: ["Started"],
@@ -29,19 +30,20 @@ const EVENTS = {
   testFailed: ["Check failed", "bad"],
 };
 
+const isLoginInDoubt = ({ LockedOut, Login, LoginCheck }) => LockedOut || Login || LoginCheck;
+
 export async function rotationTab(secret) {
-  const resumable = secret.isEditable && !secret.RotationEnabled && (await resumeNotice(secret));
   const draw = (rotation) => [notices(secret, rotation), settingsCard(secret, rotation), rotation.Events.length > 0 && logCard(rotation)];
-  if (await missingRight(["conclave:DescribeRotation", secret.ARN])) return [resumable, await summaryCard(secret)];
+  if (await missingRight(["conclave:DescribeRotation", secret.ARN])) return summaryCard(secret);
   const withoutLog = async (error) => [await summaryCard(secret), card("Log of steps", [], problem(error))];
-  const goesOn = (rotation) => rotation.isChecking || (rotation.State !== "paused" && rotation.VersionId) || missingRunner(rotation);
-  return [resumable, await live(() => load(secret), draw, goesOn).catch(withoutLog)];
+  const goesOn = (rotation) => rotation.isChecking || isLoginInDoubt(rotation) || (rotation.State !== "paused" && rotation.VersionId) || missingRunner(rotation);
+  return live(() => load(secret), draw, goesOn).catch(withoutLog);
 }
 
 /** Renders what is known about a rotation without DescribeRotation. */
-async function summaryCard(secret) {
-  const [described] = await withState([secret]);
-  return settingsCard(secret, { ...described, State: described.RotationState, FailingSince: described.RotationFailingSince });
+function summaryCard(secret) {
+  const loadSummary = async () => asRotation((await withState([secret]))[0]);
+  return live(loadSummary, (rotation) => [loginNotice(secret, rotation), settingsCard(secret, rotation)], isLoginInDoubt);
 }
 
 async function load(secret) {
@@ -50,7 +52,7 @@ async function load(secret) {
   const isOnlyCheck = !rotation.Checking && rotation.Events.at(-1)?.Kind === "testStarted";
   const isOn = Boolean(rotation.RotationEnabled && rotation.RotationLambdaARN);
   const needsRunner = rotation.State !== "replica" && !rotation.ClusterPaused && (isOn || rotation.VersionId);
-  const runners = needsRunner && { known: await knownRunners(), isWaiting: rotation.State === "waiting" };
+  const runners = needsRunner && { known: await knownRunners(), isWaiting: rotation.State === "waiting" || rotation.LoginCheck === "pending" };
   const withoutCheck = isOnlyCheck && { State: isOn ? "idle" : "off", VersionId: undefined };
   return { ...rotation, ...withoutCheck, RotationEnabled: isOn, isChecking: isOnlyCheck || rotation.Checking, runners };
 }
@@ -70,20 +72,20 @@ function checkButton(secret, rotation) {
 function settingsCard(secret, rotation) {
   const { RotationLambdaARN: functionARN, RotationRules: rules } = rotation;
   const needs = rotateNeeds(secret, rotation);
-  const toSetup = (label, query, tone) => button(label, () => void (location.hash = setupAddress(secret, query)), { tone, needs: needs[0] });
+  const toSetup = (label, tone) => button(label, () => openSetup(secret.ARN), { tone, needs: needs[0] });
   if (!rotation.RotationEnabled || !functionARN) {
     // A promoted replica still refers to a function in another region, which cannot be reused here.
     const mayReuse = parseARN(functionARN).region === session.region && rotation.State !== "paused";
-    const again = mayReuse && toSetup("Turn on again", { function: functionName(functionARN), step: "schedule" });
-    const about = quiet("Rotation is off. With it, a function gives the secret a new value on a schedule.");
-    return card("Rotation", secret.isEditable && [toSetup("Set up rotation", {}, rotation.State === "paused" ? "" : "primary"), again], about);
+    const again = mayReuse && button("Turn on again", () => turnOnAgain(secret, rotation), { needs });
+    const about = quiet("Rotation is off. With it, the secret gets a new value on a schedule.");
+    return card("Rotation", secret.isEditable && [toSetup("Set up rotation", rotation.State === "paused" ? "" : "primary"), again], about);
   }
   // The API rejects these actions while a rotation is in progress.
   const actions = !rotation.VersionId && [
     button("Rotate now", () => rotateNow(secret), { tone: "primary", needs }),
     checkButton(secret, rotation),
     button("Edit schedule", () => editSchedule(secret, rotation), { needs }),
-    toSetup("Change function"),
+    toSetup("Change set-up"),
     changeButton("Turn off", () => stop(secret), "Rotation is turned off.", { needs: stopNeeds(secret) }),
   ];
   const moment = (when) => when && [ago(when), h("small", time(when))];
@@ -108,12 +110,36 @@ async function editSchedule(secret, rotation) {
   ask({ title: "Edit the schedule", content: editor.element, change: () => rotate(secret.ARN, editor.read()), done: "The schedule is saved." });
 }
 
+async function turnOnAgain(secret, rotation) {
+  const editor = await scheduleEditor(rotation, { rotatesNow: !rotation.LastRotatedDate });
+  const change = () => rotate(secret.ARN, { RotationLambdaARN: rotation.RotationLambdaARN, ...editor.read() });
+  ask({ title: "Turn on rotation again", content: editor.element, label: "Turn on rotation", change, done: "Rotation is on." });
+}
+
+function undoButton(secret, MoveToVersionId) {
+  const move = { SecretId: secret.ARN, VersionStage: "AWSCURRENT", MoveToVersionId, RemoveFromVersionId: currentVersion(secret) };
+  const needs = ["secretsmanager:UpdateSecretVersionStage", secret.ARN];
+  return changeButton("Undo the change", () => secrets("UpdateSecretVersionStage", move), "The earlier version is current again.", { needs });
+}
+
+function loginNotice(secret, { LockedOut, LockoutCause, Login, LoginCheck, RollbackVersionId }) {
+  if (LockoutCause === "unfinished") return notice("bad", "Applications cannot log in until a rotation finishes.");
+  if (LockedOut || Login === "refused") {
+    const advice = h("p", "Make the version with the database's password current. Or set the current password in the database, and check the login.");
+    const undo = RollbackVersionId && secret.isEditable && h(".row", undoButton(secret, RollbackVersionId));
+    return notice("bad", "The database refuses the current password, so applications cannot log in.", advice, undo);
+  }
+  if (LoginCheck === "pending") return notice("", "The new current value is being checked.");
+  return (Login || LoginCheck) && notice("warn", "The current value is not known to log in.");
+}
+
 function notices(secret, rotation) {
-  const last = rotation.Events.at(-1);
-  const hasResult = rotation.State !== "replica" && ["testSucceeded", "testFailed"].includes(last?.Kind);
+  // A result says nothing about a value that has become current since.
+  const last = rotation.LoginCheck === "pending" ? undefined : rotation.Events.at(-1);
+  const isOutdated = isLoginInDoubt(rotation) || secret.LastChangedDate > last?.Date;
+  const hasResult = rotation.State !== "replica" && (last?.Kind === "testFailed" || (last?.Kind === "testSucceeded" && !isOutdated));
   const check = rotation.isChecking ? notice("", "A check of the login is under way.") : hasResult && resultNotice(last);
-  const lockout = rotation.LockedOut && notice("bad", "Applications cannot log in until a rotation finishes.");
-  return [clusterPauseNotice(rotation), lockout, progress(secret, rotation), check, missingRunner(rotation)];
+  return [clusterPauseNotice(rotation), loginNotice(secret, rotation), progress(secret, rotation), check, missingRunner(rotation)];
 }
 
 function progress(secret, rotation) {
@@ -164,9 +190,11 @@ function controls(secret, rotation, isSet) {
 }
 
 function logCard(rotation) {
+  // Earlier successes are not green while the login is in doubt.
+  const eventBadge = ([text, tone]) => badge(text, tone === "good" && isLoginInDoubt(rotation) ? "" : tone);
   const columns = {
     Time: (event) => time(event.Date),
-    Event: (event) => h(".whole", badge(...(EVENTS[event.Kind] ?? [event.Kind]))),
+    Event: (event) => h(".whole", eventBadge(EVENTS[event.Kind] ?? [event.Kind])),
     Step: (event) => /^(step|succeeded)/.test(event.Kind) && h(".whole", event.Step),
     Detail: (event) => event.Detail,
   };

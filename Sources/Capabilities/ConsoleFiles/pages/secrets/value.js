@@ -2,7 +2,8 @@
 
 import { ifAllowed, secrets, unless } from "../api/services.js";
 import { ask, button, copy } from "../ui/actions.js";
-import { card, quiet } from "../ui/layout.js";
+import { h, notice } from "../ui/dom.js";
+import { address, card, quiet } from "../ui/layout.js";
 import { parsed } from "./members.js";
 import { needs } from "./needs.js";
 import { plainEditor, valueEditor } from "./value-editor.js";
@@ -32,6 +33,15 @@ export function pendingVersion(secret) {
   const isPending = (labels) => labels.includes("AWSPENDING") && !labels.includes("AWSCURRENT") && !labels.includes("AWSPREVIOUS");
   return Object.entries(secret?.VersionIdsToStages ?? {}).find(([, labels]) => isPending(labels))?.[0];
 }
+
+/** Warns before the current value of a rotating secret is replaced by hand. */
+export function rotationWarning() {
+  const risk = h("p", "If the database does not accept the password in this value, applications cannot log in.");
+  return notice("warn", "This secret is rotated, and the database's password does not change with it.", risk);
+}
+
+/** Returns the page that shows the result of the login check after a change by hand, if the secret rotates. */
+export const checkAddress = (secret) => secret.RotationEnabled && address("secrets", secret.Name, "rotation");
 
 const latestVersion = async (secret, described) => (described ? currentVersion(described) : (await fetchValue(secret)).version);
 
@@ -67,5 +77,6 @@ async function edit(secret) {
   }
 
   const hint = old ? "Saving makes a new version. The old one stays under Versions." : "What you enter becomes the whole value.";
-  ask({ title: "Edit the value", content: [quiet(hint), editor.element], change, done: "The new value is current." });
+  const content = [quiet(hint), secret.RotationLambdaARN && rotationWarning(), editor.element];
+  ask({ title: "Edit the value", content, change, done: "The new value is current.", next: () => checkAddress(secret) });
 }

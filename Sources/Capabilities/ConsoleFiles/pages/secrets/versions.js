@@ -2,14 +2,14 @@
 
 import { missingRight } from "../api/rights.js";
 import { all, secrets } from "../api/services.js";
-import { button, changeButton } from "../ui/actions.js";
+import { ask, button, changeButton } from "../ui/actions.js";
 import { callerName } from "../ui/callers.js";
 import { fill, h } from "../ui/dom.js";
 import { badge, card, inPages, quiet, rowActions, table, time } from "../ui/layout.js";
 import { makerOf, trailProblem } from "./activity.js";
 import { needs } from "./needs.js";
 import { compareValues } from "./value-view.js";
-import { currentVersion, fetchValue } from "./value.js";
+import { checkAddress, currentVersion, fetchValue, rotationWarning } from "./value.js";
 
 const PAGE_SIZE = 10;
 
@@ -18,7 +18,7 @@ const labelBadge = (label) => badge(label, label === "AWSCURRENT" ? "good" : "")
 export async function versionsTab(secret) {
   const versions = await all(secrets, "ListSecretVersionIds", "Versions", { SecretId: secret.ARN, IncludeDeprecated: true });
   const mayMove = secret.isEditable && !(await missingRight(needs(secret, "UpdateSecretVersionStage")));
-  const about = mayMove && versions.length > 1 && quiet("“Make current” takes effect at once. It changes no password in a database.");
+  const about = mayMove && !secret.RotationLambdaARN && versions.length > 1 && quiet("“Make current” takes effect at once. It changes no password in a database.");
   return card("Versions", [], about, await inPages(versions.toReversed(), PAGE_SIZE, (some) => versionsTable(secret, some)));
 }
 
@@ -61,8 +61,11 @@ function actions(secret, id) {
   const [reading, moving] = [needs(secret, "GetSecretValue"), needs(secret, "UpdateSecretVersionStage")];
   const about = ["From ", h("code", id), " to the current version."];
   const compare = () => compareValues(() => fetchValue(secret, id), () => fetchValue(secret, current), about, reading);
+  const [label, done, options] = ["Make current", "That version is current now.", { of: id, needs: moving }];
+  const next = () => checkAddress(secret);
+  const confirm = () => ask({ title: "Make this version current?", content: [h("p", h("code", id)), rotationWarning()], label, tone: "bad", change: makeCurrent, done, next });
   return rowActions(
     current && button("Compare", compare, { of: id, needs: reading }),
-    secret.isEditable && changeButton("Make current", makeCurrent, "That version is current now.", { of: id, needs: moving }),
+    secret.isEditable && (secret.RotationLambdaARN ? button(label, confirm, options) : changeButton(label, makeCurrent, done, options)),
   );
 }

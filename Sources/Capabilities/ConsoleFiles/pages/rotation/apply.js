@@ -1,0 +1,89 @@
+// Applies a rotation's set-up: registers the function, has it checked, and switches the secret to it.
+
+import { forgetRights, missingRight } from "../api/rights.js";
+import { secrets } from "../api/services.js";
+import { createFunction, creationNeeds, deleteFunction, findFunction, functionName } from "./lambda.js";
+import { arnOf } from "./role.js";
+import { rotate } from "./schedule-editor.js";
+
+/**
+ * @typedef {{ ARN: string, RotationLambdaARN?: string }} Secret
+ * @typedef {{ FunctionName: string, FunctionArn: string }} LambdaFunction
+ *
+ * @typedef {object} Creation
+ * @property {string} name
+ * @property {string} kind
+ * @property {Record<string, string>} variables
+ * @property {string} role The ARN of the caller's own role, or an empty string.
+ * @property {string[]} rotating
+ * @property {string[]} reading
+ * @property {boolean | undefined} isPlanned
+ *
+ * @typedef {object} Setup
+ * @property {Creation} [creation] The function to register.
+ * @property {LambdaFunction} existing The function to use, unless there is one to register.
+ * @property {string} [replaced] The name of a function to delete after the switch.
+ * @property {boolean} checks Whether `verify` checks the login.
+ * @property {(fn: LambdaFunction) => Promise<void>} verify Throws to prevent the switch.
+ * @property {object} rules Members of the RotateSecret request.
+ */
+
+/** The errors after which the request may still take effect. */
+const UNCERTAIN = ["NoAnswer", "InternalServiceError"];
+
+/**
+ * @param {Secret} secret
+ * @param {Setup} setup
+ */
+async function refuseWithoutRights({ ARN }, { creation, existing, checks }) {
+  const needs = [
+    ["secretsmanager:RotateSecret", ARN],
+    ["lambda:InvokeFunction", creation ? arnOf("lambda", `function:${creation.name}`) : existing.FunctionArn],
+    ...(checks ? ["TestRotation", "DescribeRotation"].map((action) => [`conclave:${action}`, ARN]) : []),
+    ...(creation ? creationNeeds(creation) : []),
+  ];
+  // The rights may have been granted since the last attempt.
+  forgetRights();
+  const missing = (await Promise.all(needs.map(missingRight))).filter(Boolean);
+  if (missing.length) throw new Error(`Nothing was changed. Ask an administrator for ${missing.join(", ")}.`);
+}
+
+/**
+ * Deletes a function unless the secret uses it, as it does if somebody else has applied the same plan meanwhile.
+ * Returns a warning if the deletion fails, and else an empty string.
+ * @param {Secret} secret
+ * @param {string} name
+ */
+async function removeUnused({ ARN }, name) {
+  try {
+    const { RotationLambdaARN = "" } = await secrets("DescribeSecret", { SecretId: ARN });
+    const fn = functionName(RotationLambdaARN) !== name && (await findFunction(name));
+    if (fn) await deleteFunction(fn);
+    return "";
+  } catch {
+    return `The unused function ${name} could not be removed. Delete it under Rotation, Functions.`;
+  }
+}
+
+/**
+ * Returns a warning about the replaced function, or an empty string. After a failure it removes the function that it
+ * has registered; if it cannot, the error has a `warning`.
+ * @param {Secret} secret
+ * @param {Setup} setup
+ */
+export async function applySetup(secret, setup) {
+  const { creation, existing, replaced, verify, rules } = setup;
+  await refuseWithoutRights(secret, setup);
+  const fn = creation ? await createFunction(creation) : existing;
+  let isSent = false;
+  try {
+    await verify(fn);
+    isSent = true;
+    await rotate(secret.ARN, { RotationLambdaARN: fn.FunctionArn, ...rules });
+  } catch (/** @type {any} */ error) {
+    const mayBeInUse = isSent && UNCERTAIN.includes(error.code);
+    if (creation && !mayBeInUse) error.warning = await removeUnused(secret, fn.FunctionName);
+    throw error;
+  }
+  return replaced ? removeUnused(secret, replaced) : "";
+}

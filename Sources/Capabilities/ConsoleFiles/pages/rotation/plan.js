@@ -1,0 +1,155 @@
+// Renders the answer of PlanRotation, and the questions that a plan can leave open.
+
+import { fill, h, notice } from "../ui/dom.js";
+import { checkbox, checkField, field, input, select } from "../ui/forms.js";
+import { facts } from "../ui/layout.js";
+import { secretField } from "./secret-field.js";
+
+/**
+ * @typedef {object} Login
+ * @property {string} Engine
+ * @property {string} Server
+ * @property {string} User
+ * @property {string} [Database]
+ * @property {string} Tls
+ * @property {string} [Administrator]
+ * @property {string} [OtherUser]
+ * @property {boolean} LoginsCanFail
+ * @property {boolean} TakesAdministrator
+ * @property {string[]} Changes
+ *
+ * @typedef {object} Plan
+ * @property {string} Status
+ * @property {{ Code: string, Message: string, Members?: string[] }} [Refusal]
+ * @property {Login} [Login]
+ * @property {string[]} [Copies]
+ * @property {string[]} [Notes]
+ * @property {{ Kind: string, Variables: Record<string, string> }} [Function]
+ */
+
+/** @type {Record<string, string>} */
+const ENGINES = { postgres: "PostgreSQL", mysql: "MySQL", mariadb: "MariaDB", valkey: "Valkey or Redis" };
+/** @type {Record<string, string>} */
+const TLS_MODES = { verify: "Verified", "verify-ca": "Verified, except the host's name", off: "Off" };
+/** @type {Record<string, string>} */
+const REFUSAL_TITLES = {
+  form: "This value cannot rotate where it is.",
+  upgrade: "Finish the upgrade first.",
+  unfinished: "Finish or abandon the present rotation first, on the secret's Rotation tab.",
+  administrator: "This administrator cannot be used.",
+};
+const MAPPING_ADVICE =
+  "Store the login as a JSON secret, rotate that, and build this variable from it with the env map of conclave run: " +
+  "see docs/use/run.md#map-variables.";
+
+/** @param {Plan} plan */
+function essence({ Status, Login, Copies, Function: fn }) {
+  return JSON.stringify([Status, Login, Copies, fn?.Kind, Object.entries(fn?.Variables ?? {}).sort()]);
+}
+
+/**
+ * @param {Plan | undefined} one
+ * @param {Plan | undefined} other
+ */
+export const isSamePlan = (one, other) => Boolean(one && other && essence(one) === essence(other));
+
+/** @param {Login} login */
+function loginFacts({ Engine, Server, Database, User, OtherUser, Administrator, Tls, Changes }) {
+  return facts({
+    Server: [Server, h("small", ENGINES[Engine] ?? Engine)],
+    Database,
+    User: [User, OtherUser && h("small", `takes turns with ${OtherUser}`)],
+    Administrator,
+    TLS: TLS_MODES[Tls] ?? "Verified, but optional on loopback",
+    "What changes": `The ${OtherUser ? "user and the " : ""}password in ${Changes.join(", ")}`,
+  });
+}
+
+/** @param {Login} login */
+function outageNotice({ LoginsCanFail }) {
+  const [tone, title, text, lockout] = LoginsCanFail
+    ? ["warn", "Logins can fail during a rotation.", "The old password stops working at once.", "a rotation"]
+    : ["", "No login fails during a rotation.", "The old password works until the next one.", "the second rotation"];
+  const restart = ` A program that reads the secret only once is locked out by ${lockout}. Start it with `;
+  return notice(tone, title, h("p", text, restart, h("code", "conclave run --restart"), "."));
+}
+
+/** @param {string[]} copies */
+function copiesNotice(copies) {
+  const advice = "Give each copy a database user of its own, or keep them with the login in one JSON secret.";
+  return notice("warn", "Copies of the password would stop working.", h("p", copies.join(", ")), h("p", advice));
+}
+
+/** @param {Plan} plan */
+export function planView({ Status, Refusal, Login, Copies = [], Notes = [] }) {
+  const title =
+    Refusal?.Code !== "copies" && Refusal && (REFUSAL_TITLES[Refusal.Code] ?? "The plan needs your answer.");
+  return [
+    title && notice("warn", title, h("p", Refusal.Message), Refusal.Code === "form" && h("p", MAPPING_ADVICE)),
+    Copies.length > 0 && copiesNotice(Copies),
+    Login && [loginFacts(Login), !Refusal && outageNotice(Login)],
+    Status === "unchanged" && !Login && h("p", "The secret gets its new values in the same way as before."),
+    Status === "noLogin" && h("p", "The value is not an application's database login. Choose how it gets new values."),
+    Notes.map((note) => h("small", note)),
+  ];
+}
+
+/** Creates the optional inputs of PlanRotation. Each appears once a plan or a failed check calls for it. */
+export function planQuestions() {
+  const [member, engine, tls] = [{}, { "": "Choose…", ...ENGINES }, { "": "As planned", ...TLS_MODES }].map(
+    (options) => /** @type {HTMLSelectElement} */ (select(options)),
+  );
+  const [host, user, allowsCopies] = /** @type {HTMLInputElement[]} */ ([input({}), input({}), checkbox({})]);
+  const administratorHint = h("span");
+  const administrator = secretField("Administrator's secret", administratorHint, {});
+  /**
+   * The fields, by the code of the refusal that calls for each.
+   * @type {Record<string, HTMLElement>}
+   */
+  const fields = {
+    member: field("Login", member, "The member of the JSON value that holds it."),
+    engine: field("Engine", engine, "To rotate the value as a database login."),
+    host: field("Host", host, "HOST[:PORT][/DATABASE] of the primary server."),
+    user: field("User", user, undefined),
+    tls: field("TLS", tls, "For the rotation's own connection. Without TLS, the network can read the passwords."),
+    copies: checkField("Rotate although the copies stop working", allowsCopies),
+    administrator: administrator.element,
+  };
+  for (const each of Object.values(fields)) each.hidden = true;
+
+  /** @param {Plan} plan */
+  function showFor({ Status, Refusal, Login }) {
+    // Only an answer makes the cluster plan a secret that another kind of function rotates.
+    if (Status === "unchanged" && !Login) fields.engine.hidden = false;
+    if (Refusal && Object.hasOwn(fields, Refusal.Code)) fields[Refusal.Code].hidden = false;
+    if (Refusal?.Members) {
+      const options = Refusal.Members.map((name) =>
+        h("option", { value: name, selected: name === member.value }, name),
+      );
+      fill(member, h("option", { value: "" }, "Choose…"), options);
+    }
+    if (!Login?.TakesAdministrator) return;
+    fields.administrator.hidden = false;
+    const reason = Login.LoginsCanFail
+      ? "Recommended: with the login of a user who may create users, two users take turns and no login fails."
+      : "Needed only if the user may not change its own password.";
+    const later = "You can add it later, on the secret's Rotation tab.";
+    fill(administratorHint, Login.Administrator ? "Enter a name to change the administrator." : `${reason} ${later}`);
+  }
+
+  /** @param {string} failure The text of a failed check. */
+  function showAfter(failure) {
+    if (/(Network|Connection) failed/.test(failure)) fields.host.hidden = fields.tls.hidden = false;
+  }
+
+  const read = () => ({
+    Member: member.value || undefined,
+    Engine: engine.value || undefined,
+    Host: host.value.trim() || undefined,
+    User: user.value.trim() || undefined,
+    Tls: tls.value || undefined,
+    AllowCopies: allowsCopies.checked || undefined,
+    AdminSecretId: administrator.read() || undefined,
+  });
+  return { element: Object.values(fields), read, showFor, showAfter };
+}
