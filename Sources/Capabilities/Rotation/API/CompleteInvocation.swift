@@ -1,6 +1,7 @@
 internal import API
 internal import Crypto
 internal import JSON
+internal import RotationClient
 internal import Secrets
 internal import State
 
@@ -72,10 +73,14 @@ enum CompleteInvocation: Operation {
         // Masking reveals whether a guess was right, so keep the message only if the function is allowed to read the
         // value.
         let function = try store.functions.function(of: invocation)
+        let shape = try function?.loginShape(in: store)
         do throws(APIError) {
             guard let function else { throw .functionNotFound(invocation.key.function) }
             let values = try FunctionRole(of: function, call).values(of: address, call)
-            return InvocationResult(isError: result.isError, text: ValueMask(values).masking(message).printable)
+            let mask =
+                DatabaseFunctionKind(handler: function.content.handler) == nil
+                ? ValueMask(values) : ValueMask(logins: values, shape: shape ?? LoginShape(form: .json))
+            return InvocationResult(isError: result.isError, text: mask.masking(message).printable)
         } catch {
             return InvocationResult(isError: result.isError, text: error.message ?? "")
         }

@@ -1,5 +1,6 @@
 internal import Crypto
 internal import JSON
+internal import RotationClient
 
 /// Masks a secret's values in a function's error message.
 ///
@@ -19,6 +20,10 @@ struct ValueMask {
     private typealias PositionedByte = (byte: UInt8, place: Range<Int>)
 
     private let secrets: [SecretBytes]
+    /// The passwords of logins, which are masked only where they are not plain words.
+    private var passwords: [SecretBytes] = []
+    /// Never masked, since the message has them whatever the password is.
+    private var publicTexts: [String] = []
 
     init(_ values: [SecretBytes]) {
         secrets = values.flatMap { value -> [SecretBytes] in
@@ -29,6 +34,22 @@ struct ValueMask {
             return members.filter { !DatabaseSecret.connectionMembers.contains($0.name) }
                 .flatMap { Self.texts(in: $0.value) }
         }.filter { $0.count >= Self.valueByteCountMin }
+    }
+
+    /// For a built-in database function, whose messages people and `apply` must be able to read.
+    ///
+    /// Such a function never quotes a password, nor a server's message that may. So if a password such as `postgres`
+    /// matches a plain word or the user's name, that is a coincidence, and `***` in its place would reveal the
+    /// password. A value that does not have the shape is masked whole.
+    init(logins values: [SecretBytes], shape: LoginShape) {
+        self.init(values.filter { shape.credentials(in: $0) == nil })
+        let credentials = values.compactMap(shape.credentials)
+        let logins = values.compactMap { try? shape.read($0) }
+        passwords = credentials.map(\.password).filter { $0.count >= Self.valueByteCountMin }
+        publicTexts =
+            InvocationResult.loginPhrases
+            + credentials.compactMap(\.user).flatMap { [$0, DatabaseLogin.otherUser(than: $0)] }
+            + logins.flatMap { [$0.server?.host, $0.database].compactMap { $0 } }
     }
 
     private static func texts(in value: JSONValue) -> [SecretBytes] {
@@ -44,15 +65,12 @@ struct ValueMask {
     /// Returns the first `textByteCountMax` bytes of the text, with `***` in place of anything that matches a value.
     func masking(_ text: String) -> String {
         let bytes = Array(text.utf8.prefix(Self.textByteCountMax))
-        var isMatched = bytes.map { _ in false }
-        markMatches(in: bytes.indices.map { (bytes[$0], $0..<$0 + 1) }, skipping: { _ in false }, &isMatched)
-        markMatches(in: Self.withoutPercentEscapes(bytes), skipping: \.isQuoting, &isMatched)
+        let isPublic = publicBytes(in: bytes)
         var isHidden = bytes.map { _ in false }
-        for indices in bytes.indices.split(whereSeparator: { !isMatched[$0] }) {
-            let matchRange = indices.startIndex..<indices.endIndex
-            guard !isOrdinaryWord(matchRange, in: bytes) else { continue }
-            for index in Self.wordRange(at: matchRange, in: bytes) { isHidden[index] = true }
-        }
+        let matches =
+            Self.matches(of: secrets, in: bytes, except: isPublic).filter { !isOrdinaryWord($0, in: bytes) }
+            + Self.matches(of: passwords, in: bytes, except: isPublic).filter { !Self.isPlainText(bytes[$0]) }
+        for index in matches.flatMap({ Self.wordRange(at: $0, in: bytes) }) { isHidden[index] = !isPublic[index] }
         var output: [UInt8] = []
         for index in bytes.indices {
             if !isHidden[index] {
@@ -64,9 +82,45 @@ struct ValueMask {
         return String(decoding: output, as: UTF8.self)
     }
 
+    /// Flags the bytes where one of `publicTexts` stands, unless it is part of a longer word.
+    private func publicBytes(in bytes: [UInt8]) -> [Bool] {
+        func isInsideWord(_ index: Int) -> Bool {
+            (1..<bytes.count).contains(index) && bytes[index - 1].isAlphanumeric && bytes[index].isAlphanumeric
+        }
+        var isPublic = bytes.map { _ in false }
+        for range in Set(publicTexts).flatMap({ bytes.ranges(of: Array($0.utf8)) })
+        where !range.isEmpty && !isInsideWord(range.lowerBound) && !isInsideWord(range.upperBound) {
+            for index in range { isPublic[index] = true }
+        }
+        return isPublic
+    }
+
+    private static func matches(of secrets: [SecretBytes], in bytes: [UInt8], except isPublic: [Bool]) -> [Range<Int>] {
+        var isMatched = bytes.map { _ in false }
+        markMatches(
+            of: secrets, in: bytes.indices.map { (bytes[$0], $0..<$0 + 1) }, skipping: { _ in false }, &isMatched)
+        markMatches(of: secrets, in: withoutPercentEscapes(bytes), skipping: \.isQuoting, &isMatched)
+        return bytes.indices.split { !isMatched[$0] || isPublic[$0] }.map { $0.startIndex..<$0.endIndex }
+    }
+
+    /// Whether a match is at most two words, or numbers like a port, as any message has them.
+    private static func isPlainText(_ match: ArraySlice<UInt8>) -> Bool {
+        let words = match.split { !$0.isAlphanumeric }
+        return words.count <= 2
+            && words.allSatisfy { word in
+                guard word.allSatisfy(\.isLetter) else {
+                    return word.count < windowByteCount && !word.contains(where: \.isLetter)
+                }
+                return word.count <= wordByteCountMax
+                    && (word.dropFirst().allSatisfy(\.isLowercase) || !word.contains(where: \.isLowercase))
+            }
+    }
+
     /// - Parameter isSkipped: Selects the bytes to ignore, both in the text and in the values.
-    private func markMatches(in text: [PositionedByte], skipping isSkipped: (UInt8) -> Bool, _ isMatched: inout [Bool])
-    {
+    private static func markMatches(
+        of secrets: [SecretBytes], in text: [PositionedByte], skipping isSkipped: (UInt8) -> Bool,
+        _ isMatched: inout [Bool]
+    ) {
         let text = text.filter { !isSkipped($0.byte) }
         for (length, secrets) in Dictionary(grouping: secrets, by: { min($0.count, Self.windowByteCount) }) {
             var starts: [UInt64: [Int]] = [:]

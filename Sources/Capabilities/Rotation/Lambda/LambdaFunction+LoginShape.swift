@@ -9,6 +9,14 @@ extension LambdaFunction {
     /// Whether the function's variables name a ``LoginShape``. False while they are encrypted.
     var hasLoginShape: Bool { hasLoginShape(in: (try? decryptedEnvironment?.get()) ?? content.environment) }
 
+    /// Reads the shape for the server's own use, even from encrypted variables. Nil if the function names none, or if
+    /// its KMS key is unusable.
+    func loginShape(in store: StateStore) throws -> LoginShape? {
+        guard BuiltInFunction(handler: content.handler)?.takesLoginShape == true else { return nil }
+        let variables = try content.environmentKey?.variables(of: arn, in: store) ?? content.environment
+        return hasLoginShape(in: variables) ? try? LoginShape(variables: variables) : nil
+    }
+
     private func hasLoginShape(in variables: [String: String]) -> Bool {
         BuiltInFunction(handler: content.handler)?.takesLoginShape == true && variables[LoginShape.formVariable] != nil
     }
