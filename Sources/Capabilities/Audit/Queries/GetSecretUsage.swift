@@ -115,12 +115,13 @@ struct GetSecretUsage: TrailAdminQuery {
         return cursor
     }
 
-    /// Selects the records of all calls that can return one of the values.
+    /// Selects the records of all calls that can read one of the values.
     private func readsQuery(_ selection: ValueSelection) throws -> AuditQuery {
         var query = AuditQuery()
         guard selection.isForParameters else {
             if let secret { try query.require(secret: secret) }
-            query.require("GetSecretValue", "BatchGetSecretValue", "GetParameter", "GetParameters", in: .action)
+            query.require(
+                "GetSecretValue", "BatchGetSecretValue", "GetParameter", "GetParameters", "PlanRotation", in: .action)
             return query
         }
         // A client can also fetch a SecureString as ciphertext, and have KMS decrypt it.

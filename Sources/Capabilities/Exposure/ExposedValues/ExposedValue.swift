@@ -1,6 +1,7 @@
 internal import Crypto
 internal import LMDB
 internal import ParameterStore
+internal import Rotation
 internal import Secrets
 internal import State
 
@@ -65,33 +66,40 @@ extension ExposedValue {
 
 /// The versions of a secret or a parameter whose values work.
 private struct WorkingValues {
+    private let history: ValueHistory
     private let current: ValueContent?
     private let labelled: [ValueContent]
-    private let previousLogins: [ValueContent]
+    private let previousLogins: [ValueLogin]
+    /// The versions before a JSON login that still work. Each counts whole, since it may have had any format.
+    private let previousVersions: [ValueContent]
 
     init(of history: ValueHistory) {
-        let previousLabel = StagingLabel.previous.rawValue
-        let current = history.versions.first(where: \.isCurrent).flatMap(ValueContent.init)
+        func content(_ version: ValueHistory.Version) -> ValueContent? { ValueContent(version, of: history) }
+        let current = history.versions.first(where: \.isCurrent).flatMap(content)
+        self.history = history
         self.current = current
-        labelled = history.versions.filter { !$0.isCurrent && $0.labels.contains { $0 != previousLabel } }
-            .compactMap(ValueContent.init)
+        labelled = history.versions
+            .filter { !$0.isCurrent && $0.labels.contains { $0 != StagingLabel.previous.rawValue } }.compactMap(content)
+        previousLogins = ValueLogin.previous(to: current?.logins ?? [], in: history)
         guard let current, current.password != nil else {
-            previousLogins = []
+            previousVersions = []
             return
         }
-        let previous = history.versions.first { $0.labels.contains(previousLabel) }.flatMap(ValueContent.init)
+        let previous = history.versions.first(where: \.isPrevious).flatMap(content)
         // Somebody may have written a version by hand since the last change of the alternate user's password.
-        let alternate = history.versions.reversed().lazy.compactMap(ValueContent.init).first(where: current.alternates)
-        previousLogins = [previous, alternate].compactMap { $0 }.filter {
+        let alternate = history.versions.reversed().lazy.compactMap { ValueContent($0, of: history) }.first(
+            where: current.alternates)
+        previousVersions = [previous, alternate].compactMap { $0 }.filter {
             current.keepsPreviousPassword || $0.username != current.username
         }
     }
 
     func state(of version: ValueHistory.Version) -> ExposedValue.State? {
-        guard let known = ValueContent(version) else { return nil }
+        guard let known = ValueContent(version, of: history) else { return nil }
         if current?.isRevealed(by: known) == true { return .current }
         if labelled.contains(where: { $0.isRevealed(by: known) }) { return .labelled }
-        if previousLogins.contains(where: {
+        if previousLogins.contains(where: known.hasPassword) { return .previousLogin }
+        if previousVersions.contains(where: {
             known.password == nil ? known.survives(in: $0) : $0.hasSamePassword(as: known)
         }
         ) {
@@ -110,7 +118,9 @@ extension ExposureQueries {
     {
         // The login is read first: if a rotation ends in between, the result errs on the side of exposure.
         let login = try openPersonalLogin(arn, accessed)
-        let value = try valueHistory(of: arn).flatMap { ExposedValue(accessed, of: $0, comparesValues: comparesValues) }
+        var history = try valueHistory(of: arn)
+        if let key = secretKey(of: arn) { history?.logins = try store.rotations.loginHistory(of: key) }
+        let value = history.flatMap { ExposedValue(accessed, of: $0, comparesValues: comparesValues) }
         return [value, login].compactMap { $0 }.min { $0.state < $1.state }
     }
 

@@ -7,20 +7,24 @@ final class ValueContent {
     private let fields: [ValueField]
     /// Lazy, since most comparisons are decided by `whole` or by the login.
     private lazy var fingerprints = ValueFingerprints(fields)
-    /// The members of a database secret.
+    /// The database logins in the value, whatever their shape.
+    let logins: [ValueLogin]
+    /// The members of a JSON login, which may be for any kind of service.
     let username: String?
     let password: Digest?
     /// Whether the engine accepts the passwords of both AWSCURRENT and AWSPREVIOUS after a built-in rotation.
     let keepsPreviousPassword: Bool
 
     /// - Returns: Nil if the version cannot be decrypted.
-    init?(_ version: ValueHistory.Version) {
+    init?(_ version: ValueHistory.Version, of history: ValueHistory) {
         guard let value = version.value else { return nil }
         let fields = ValueField.all(in: value, isStringList: version.isStringList)
         func member(_ name: String) -> SecretBytes? { fields.first { $0.path == name && !$0.isName }?.text }
         func text(_ name: String) -> String? { member(name)?.withUnsafeBytes { String(decoding: $0, as: UTF8.self) } }
         whole = Self.digest(value)
-        self.fields = fields
+        let logins = ValueLogin.all(in: version, of: history)
+        self.logins = logins
+        self.fields = fields.flatMap { $0.separatingPasswords(of: logins) }
         username = text("username")
         password = member("password").map(Self.digest)
         keepsPreviousPassword = ["valkey", "redis"].contains(text("engine"))
@@ -34,9 +38,16 @@ final class ValueContent {
 
     /// Whether `other` has text of this version that is not known to be harmless.
     func survives(in other: ValueContent) -> Bool {
-        hasSamePassword(as: other) || fingerprints.isPartlyContained(in: other.fingerprints)
+        hasSamePassword(as: other) || other.logins.contains { login in logins.contains(where: login.hasSamePassword) }
+            || fingerprints.isPartlyContained(in: other.fingerprints)
             || other.fingerprints.isPartlyContained(in: fingerprints)
-            || password == nil && fingerprints.mayHideCredential(sharedWith: other.fingerprints)
+            || password == nil && logins.isEmpty && fingerprints.mayHideCredential(sharedWith: other.fingerprints)
+    }
+
+    /// Whether this version has the login's password, in a login of its own or, if it has none, in any other form.
+    func hasPassword(of login: ValueLogin) -> Bool {
+        guard logins.isEmpty else { return logins.contains(where: login.hasSamePassword) }
+        return ValueFingerprints([ValueField(path: "password", text: login.password)]).isContained(in: fingerprints)
     }
 
     func hasSamePassword(as other: ValueContent) -> Bool { password != nil && password == other.password }

@@ -2,6 +2,7 @@ internal import Crypto
 internal import Keyring
 internal import LMDB
 internal import ParameterStore
+internal import Rotation
 internal import Secrets
 internal import State
 
@@ -17,6 +18,9 @@ struct ValueHistory {
         var isStringList = false
         /// Nil if the version's KMS key is deleted. A disabled key still decrypts.
         let value: SecretBytes?
+
+        var isPrevious: Bool { labels.contains(StagingLabel.previous.rawValue) }
+        var isPending: Bool { labels.contains(StagingLabel.pending.rawValue) }
     }
 
     let arn: String
@@ -28,6 +32,8 @@ struct ValueHistory {
     /// Nil unless this is a read-only replica.
     var primaryRegion: String?
     var isScheduledForDeletion = false
+    /// Loaded only to judge an exposure.
+    var logins = LoginHistory()
 }
 
 extension ValueHistory {
