@@ -8,12 +8,13 @@ internal import LMDB
 internal import Node
 internal import Operator
 internal import Policies
+internal import RotationClient
 internal import Secrets
 internal import State
 internal import Telemetry
 
-/// Evaluates what the role of another region's function could do to a replica once this region rotates it. It caches
-/// functions, so use it for one batch only.
+/// Evaluates what the role of another region's function could do to a replica once this region rotates it, and to the
+/// secrets that its ``LoginShape`` reads. It caches functions, so use it for one batch only.
 struct StandbyRoleEvaluator {
     private struct RoleSession: RequestOrigin {
         let principal: Principal
@@ -27,9 +28,13 @@ struct StandbyRoleEvaluator {
     private struct Function {
         let arn: String
         let role: String
+        /// The siblings and the administrator that the function's variables name.
+        let readSecrets: [String]
         /// Nil if the function cannot assume its role here.
         var caller: (session: RoleSession, permissions: CallerPermissions)?
     }
+
+    private typealias Problem = (cause: String, advice: String)
 
     /// The keys whose values depend on the runner or the step. They count in the role's favour.
     private static let unknownKeys: Set<ConditionKey> = [
@@ -54,32 +59,73 @@ struct StandbyRoleEvaluator {
         guard let function = functions[source] ?? nil,
             let (record, attributes) = try secret(secretNumber, rotatedBy: source, as: function)
         else { return nil }
-        let region = store.scope.region
-        let problem: String
-        let fix: String
-        if let (session, permissions) = function.caller {
-            if let action = deniedAction(on: attributes, session, permissions) {
-                problem = "is not allowed \(action) on \(attributes.arn)"
-                fix =
-                    "Allow the role \(FunctionRole.requiredOperations.joined(separator: ", ")) on the secrets' ARNs "
-                    + "in \(region) too, and make sure that no Deny applies there."
-            } else if let (action, key) = try deniedKeyAction(for: record, session, permissions) {
-                problem = "is not allowed \(action.name) on \(key.arn), the key of \(attributes.arn)"
-                fix =
-                    "Allow the role kms:Decrypt and kms:GenerateDataKey on that key, in the key's policy too, and add "
-                    + "secretsmanager.\(region).amazonaws.com to any kms:ViaService condition."
-            } else {
-                return nil
-            }
-        } else {
-            problem = "does not exist in \(region), or does not trust \(function.arn)"
-            fix = "Let the role's trust policy allow \(FunctionRole.service) for the function's ARN in both regions."
+        guard let (cause, advice) = try problem(of: function, from: source, rotating: record, attributes) else {
+            return nil
         }
         return Finding(
             RotationFindingCode.standbyFunctionRoleDenied, subject: "\(function.arn) from \(source.region)",
             owner: .account(source.key.account),
-            text: "The function's rotations would fail in \(region): its role \(function.role) \(problem).",
-            advice: "\(fix) Change the role in the region that is the home of the accounts.")
+            text: "The function's rotations would fail in \(store.scope.region): \(cause).", advice: advice)
+    }
+
+    private func problem(
+        of function: Function, from source: RegionalFunctionKey, rotating record: SecretRecord,
+        _ attributes: SecretAccessAttributes
+    ) throws -> Problem? {
+        let region = store.scope.region
+        guard let (session, permissions) = function.caller else {
+            return Self.roleProblem(
+                of: function, "does not exist in \(region), or does not trust \(function.arn)",
+                fix: "Let the role's trust policy allow \(FunctionRole.service) for the function's ARN in both regions."
+            )
+        }
+        func denial(
+            of operations: [String], _ keyActions: [Action], on record: SecretRecord,
+            _ attributes: SecretAccessAttributes
+        ) throws -> Problem? {
+            if let action = deniedAction(among: operations, on: attributes, session, permissions) {
+                return Self.roleProblem(
+                    of: function, "is not allowed \(action) on \(attributes.arn)",
+                    fix: "Allow the role \(operations.joined(separator: ", ")) on the secrets' ARNs in \(region) too, "
+                        + "and make sure that no Deny applies there.")
+            }
+            return try deniedKeyAction(among: keyActions, for: record, session, permissions).map { action, key in
+                Self.roleProblem(
+                    of: function, "is not allowed \(action.name) on \(key.arn), the key of \(attributes.arn)",
+                    fix:
+                        "Allow the role \(keyActions.map(\.name).sorted().joined(separator: " and ")) on that key, in the key's "
+                        + "policy too, and add secretsmanager.\(region).amazonaws.com to any kms:ViaService condition.")
+            }
+        }
+        if let problem = try denial(
+            of: FunctionRole.requiredOperations, [.generateDataKey, .decrypt], on: record, attributes)
+        {
+            return problem
+        }
+        var missingNames: [String] = []
+        for id in function.readSecrets {
+            let address = SecretIdentifier(id, in: store.scope).address(for: source.key.account)
+            guard let address, let record = try store.secrets.record(at: address), record.deletion == nil,
+                let attributes = try store.secrets.accessAttributes(of: address)
+            else {
+                missingNames.append(address?.key.name.rawValue ?? id)
+                continue
+            }
+            if let problem = try denial(of: ["GetSecretValue"], [.decrypt], on: record, attributes) { return problem }
+        }
+        guard !missingNames.isEmpty else { return nil }
+        let prefixes = missingNames.map { " --prefix \($0)" }.joined()
+        return (
+            "it reads secrets that are missing there: \(missingNames.joined(separator: ", "))",
+            "Replicate them: in \(source.region), run 'conclave region standby add \(region)\(prefixes)'."
+        )
+    }
+
+    private static func roleProblem(of function: Function, _ problem: String, fix: String) -> Problem {
+        (
+            "its role \(function.role) \(problem)",
+            "\(fix) Change the role in the region that is the home of the accounts."
+        )
     }
 
     /// Returns the function with which `rotation resume` would continue; nil if there is none.
@@ -90,7 +136,9 @@ struct StandbyRoleEvaluator {
         var function: Function
         switch choice {
         case .own(let chosen, _), .copy(let chosen):
-            function = Function(arn: chosen.arn.description, role: chosen.content.role)
+            function = Function(
+                arn: chosen.arn.description, role: chosen.content.role,
+                readSecrets: try chosen.loginShape(in: store)?.readSecrets ?? [])
         case .refused: return nil
         }
         guard let account = try services.identities.account(source.key.account), !account.identities.isDisabled else {
@@ -126,13 +174,14 @@ struct StandbyRoleEvaluator {
     }
 
     private func deniedAction(
-        on stored: SecretAccessAttributes, _ session: RoleSession, _ permissions: CallerPermissions
+        among operations: [String], on stored: SecretAccessAttributes, _ session: RoleSession,
+        _ permissions: CallerPermissions
     )
         -> String?
     {
         let secret = services.identities.attributes(of: stored)
         let attributes = RequestAttributes(call: session, permissions: permissions, resource: secret) { _ in nil }
-        return FunctionRole.requiredOperations.map { "secretsmanager:\($0)" }.first { action in
+        return operations.map { "secretsmanager:\($0)" }.first { action in
             !permissions.policies.conditionalAccess(
                 of: AccessRequest(caller: permissions.caller, action: Action(action), resource: secret.name),
                 resourcePolicy: secret.policy, isUnknown: Self.unknownKeys.contains, context: attributes.value
@@ -141,7 +190,9 @@ struct StandbyRoleEvaluator {
     }
 
     /// Ignores a missing key, which has a finding of its own.
-    private func deniedKeyAction(for record: SecretRecord, _ session: RoleSession, _ permissions: CallerPermissions)
+    private func deniedKeyAction(
+        among actions: [Action], for record: SecretRecord, _ session: RoleSession, _ permissions: CallerPermissions
+    )
         throws -> (Action, LoadedKey)?
     {
         guard record.hasOwnKey, let name = try? KeyName(record.kmsKeyID ?? "", for: record.account, in: store.scope),
@@ -149,7 +200,7 @@ struct StandbyRoleEvaluator {
         else { return nil }
         let use = KeyUse(secret: store.secrets.arn(of: record), version: .random(), alias: name.aliasName)
         let check = KeyCheck(session, permissions, key, use)
-        return try [Action.generateDataKey, .decrypt].first {
+        return try actions.first {
             try !check.conditionalAccess(of: $0, isUnknown: Self.unknownKeys.contains).prospect.isPossible
         }.map { ($0, key) }
     }
