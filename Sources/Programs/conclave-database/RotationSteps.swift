@@ -135,7 +135,7 @@ struct RotationSteps<Database: DatabaseSession> {
         if request.users == .single, request.current.members["masterarn"] != nil {
             warnings.append(
                 "this function rotates one user, and ignores \"masterarn\". To alternate, run "
-                    + LoginFormat.administratorCommand
+                    + "\(LoginFormat.administratorCommand), or use a function of --kind \(request.engine)-alternating-users"
             )
         }
         return message + warnings.asNotes
