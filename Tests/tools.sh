@@ -21,6 +21,9 @@ missing_tools() {
         has_program kubectl || echo kubernetes-client
         has_program javac || echo default-jdk-headless
     fi
+    if is_chosen clients && is_about rotation && [[ -n "${CONCLAVE_LONG:-}$slice" ]]; then
+        has_program javac || echo default-jdk-headless
+    fi
     if is_chosen clients compatibility console real deploy; then
         # These packages contain the server binaries, but start no service.
         has_program mariadbd || echo mariadb-server-core mariadb-client-core

@@ -15,8 +15,9 @@ from support.functions import STEPS
 from support.marks import IS_LONG, LONG
 from support.node import Node, new_value
 from support.relay import relay
-from support.stopped_rotation import WAYS_TO_WRITE, RotatedLogin
+from support.stopped_rotation import SHAPES, WAYS_TO_WRITE, RotatedLogin
 from support.valkey import Servers
+from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("rotation", "runner")
 
@@ -52,8 +53,8 @@ def conclave(tmp_path_factory):
         node.end()
 
 
-def strategies(server):
-    return ["single", "alternating"] if isinstance(server, Database) else ["single"]
+def strategies(server, shape="json"):
+    return ["single", "alternating"] if isinstance(server, Database) and shape != "password" else ["single"]
 
 
 def settings(login):
@@ -61,21 +62,30 @@ def settings(login):
     return {name: str(value).lower() for name, value in login.items() if name not in ("username", "password")}
 
 
-QUICK = [("setSecret", "member"), ("testSecret", "whole")]
-CASES = itertools.product(STEPS, WAYS_TO_WRITE) if IS_LONG else zip(itertools.cycle(STEPS), WAYS_TO_WRITE)
+QUICK = [("setSecret", "member", "json"), ("testSecret", "whole", "url")]
+EDITS = itertools.product(STEPS, WAYS_TO_WRITE) if IS_LONG else zip(itertools.cycle(STEPS), WAYS_TO_WRITE)
+CASES = [(step, way, shape) for (step, way), shape in zip(EDITS, itertools.cycle(SHAPES))]
 
 
 @pytest.mark.parametrize(
-    "step, way", [*QUICK, *(pytest.param(*case, marks=LONG) for case in CASES if case not in QUICK)]
+    "step, way, shape", [*QUICK, *(pytest.param(*case, marks=LONG) for case in CASES if case not in QUICK)]
 )
-def test_corrected_login_rotates(conclave, server, step, way):
+def test_corrected_login_rotates(conclave, server, step, way, shape):
     rng = random.Random(f"{server.administrator['engine']} {step} {way}")
-    login = RotatedLogin(conclave, server, rng.choice(strategies(server)))
+    login = RotatedLogin(conclave, server, rng.choice(strategies(server, shape)), shape)
     with relay(server.port, lambda: True) as dead_port:
-        mistakes = {"port": dead_port, "ssl": "require", "host": "127.0.0.1:1", "username": "typo", "dbname": "missing"}
-        member = rng.choice([name for name in mistakes if name in login.first])
+        mistakes = {
+            "port": dead_port,
+            "ssl": "require",
+            "host": f"127.0.0.1:{dead_port}",
+            "username": "typo",
+            "dbname": "missing",
+        }
+        member = rng.choice([name for name in mistakes if name in login.editable_members])
         # A mistake from before the rotation is in the pending version too, which then never reaches finishSecret.
         is_early = step != "finishSecret" and rng.random() < 0.6
+        # No runner makes a pending version from a URL with two ports.
+        is_early &= (shape, member) != ("url", "host")
         print(f"{login.users}, wrong {member}, early: {is_early}")
         if is_early:
             login.write("put", member, mistakes[member])
@@ -83,16 +93,25 @@ def test_corrected_login_rotates(conclave, server, step, way):
         if not is_early:
             login.write(rng.choice(["put", "labels"]), member, mistakes[member])
         with login.runner():
-            finding = login.wait_for_finding("rotation-failing")
-            if server.accepts(login.first):
-                assert "rotation-lockout" not in login.findings()
+            if shape == "password" and step != "createSecret":
+                # A bare password that has been made goes to the confirmed server, whatever its siblings say by now.
+                login.wait_for_state("idle")
+                login.write(way, member, login.first[member])
             else:
-                finding = login.wait_for_finding("rotation-lockout")
-            login.write(way, member, login.first[member])
-            login.follow(finding)
+                finding = login.wait_for_finding("rotation-failing")
+                if server.accepts(login.first):
+                    # The server refuses a mistyped user or database, which is a lockout too.
+                    assert member in ("username", "dbname") or "rotation-lockout" not in login.findings()
+                else:
+                    finding = login.wait_for_finding("rotation-lockout")
+                login.write(way, member, login.first[member])
+                login.follow(finding)
+        wait_for(lambda: not login.findings(), 40, "the findings to end")
     current = login.read()
     is_new = current["password"] != login.first["password"]
     assert server.accepts(current) and is_new and settings(current) == settings(login.first)
+    has_stale_parts = login.first["password"] in login.value_of(login.name)
+    assert not has_stale_parts
 
 
 @LONG

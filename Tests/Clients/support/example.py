@@ -33,35 +33,19 @@ class EmptyPostgreSQL(PostgreSQL):
         self.initialise(self.program("initdb"), "--no-sync", "--username=postgres", "--auth=trust", self.data)
 
 
-class Example:
-    """A copy of the example with free ports, at docs/example below the home of an administrator's `terminal`."""
+class Application:
+    """A program that runs in the background, beside an administrator's `terminal`."""
 
-    def __init__(self, node: Node, database: Database, home: Path) -> None:
+    # What the program prints when it has started.
+    greeting = "Started"
+
+    def __init__(self, node: Node, home: Path, **variables: str) -> None:
         self.node = node
-        self.database = database
         self.home = home
-        (self.port,) = free_ports(1)
-        # The body of every response to the visitor, in order.
-        self.responses: list[dict[str, object]] = []
         self._process: subprocess.Popen[bytes] | None = None
         self._output_file = home / "output"
-        self.terminal = Terminal(
-            home,
-            **{name: value for name, value in node.client_environment().items() if name.startswith("AWS_")},
-            PGHOST=str(database.folder),
-            PGPORT=str(database.port),
-            PGUSER="postgres",
-        )
-        (self.terminal.programs / "psql").symlink_to(program("psql"))
-        self.directory = home / EXAMPLE
-        self.directory.mkdir(parents=True)
-        for name in (".env", "setup.sql", "shop.py"):
-            (self.directory / name).write_text(self.with_ports((REPOSITORY / EXAMPLE / name).read_text()))
-
-    def with_ports(self, text: str) -> str:
-        """Replaces the ports that the example and the manual use with this copy's."""
-        ports = {"5432": self.database.port, "3000": self.port}
-        return re.sub(r"\b(5432|3000)\b", lambda match: str(ports[match[0]]), text)
+        connection = {name: value for name, value in node.client_environment().items() if name.startswith("AWS_")}
+        self.terminal = Terminal(home, **connection, **variables)
 
     def reader_environment(self, pattern: str = "dev/shop/*") -> dict[str, str]:
         """Creates a role with only a `--read` grant, and returns the variables of a shell that assumes it."""
@@ -89,7 +73,7 @@ class Example:
         return self._output_file.read_text()
 
     def start(self, command: str, environment: dict[str, str]) -> None:
-        """Replaces the running shop with one that `command` starts in the terminal's working directory."""
+        """Replaces the running program with one that `command` starts in the terminal's working directory."""
         self.stop()
         with self._output_file.open("wb") as output:
             process = self._process = subprocess.Popen(
@@ -101,7 +85,7 @@ class Example:
                 stderr=output,
                 start_new_session=True,
             )
-        wait_for(lambda: "Listening" in self.output or process.poll() is not None, START_SECONDS, "the shop to start")
+        wait_for(lambda: self.greeting in self.output or process.poll() is not None, START_SECONDS, "the start")
         assert process.poll() is None, self.output
 
     def stop(self) -> None:
@@ -110,6 +94,49 @@ class Example:
             with suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGTERM)
             process.wait(STOP_SECONDS)
+
+    @property
+    def logins(self) -> list[str | None]:
+        """The user of every login so far, or None where it has failed."""
+        return [user or None for user in re.findall(r"^(?:Logged in as (\S+)|Login failed)\n", self.output, flags=re.M)]
+
+    def wait_for_login(self, user: str | None = None, allows_failures: bool = False) -> None:
+        """Waits for the next login, as `user` if given. Fails if any login so far has failed."""
+        start = len(self.logins)
+
+        def has_logged_in() -> bool:
+            logins = self.logins
+            assert allows_failures or None not in logins, f"a login has failed:\n{self.output}"
+            return any(login and user in (None, login) for login in logins[start:])
+
+        wait_for(has_logged_in, START_SECONDS, f"a login as {user or 'any user'}")
+
+
+class Example(Application):
+    """A copy of the example with free ports, at docs/example below `home`."""
+
+    greeting = "Listening"
+
+    def __init__(self, node: Node, database: Database, home: Path) -> None:
+        super().__init__(node, home, PGHOST=str(database.folder), PGPORT=str(database.port), PGUSER="postgres")
+        self.database = database
+        (self.port,) = free_ports(1)
+        # The body of every response to the visitor, in order.
+        self.responses: list[dict[str, object]] = []
+        (self.terminal.programs / "psql").symlink_to(program("psql"))
+        self.directory = home / EXAMPLE
+        self.directory.mkdir(parents=True)
+        for name in (".env", "setup.sql", "shop.py"):
+            (self.directory / name).write_text(self.with_ports((REPOSITORY / EXAMPLE / name).read_text()))
+
+    def with_ports(self, text: str) -> str:
+        """Replaces the ports that the example and the manual use with this copy's."""
+        ports = {"5432": self.database.port, "3000": self.port}
+        return re.sub(r"\b(5432|3000)\b", lambda match: str(ports[match[0]]), text)
+
+    @property
+    def logins(self) -> list[str | None]:
+        return [None if "error" in response else str(response["user"]) for response in list(self.responses)]
 
     def visit_until(self, done: threading.Event) -> None:
         """Makes the shop log in continuously. A request that meets a restart has no response, and is not recorded."""
@@ -126,17 +153,6 @@ class Example:
             response = json.load(connection.getresponse())
         assert "receipt" in response, f"{response}\n{self.output}"
         return str(response["receipt"])
-
-    def wait_for_login(self, user: str | None = None) -> None:
-        """Waits for the shop's next login, as `user` if given. Fails if any login so far has failed."""
-        start = len(self.responses)
-
-        def has_logged_in() -> bool:
-            responses = list(self.responses)
-            assert not any("error" in response for response in responses), f"a login has failed:\n{self.output}"
-            return any(user in (None, response["user"]) for response in responses[start:])
-
-        wait_for(has_logged_in, START_SECONDS, f"the shop to log in as {user or 'any user'}")
 
 
 @contextmanager
