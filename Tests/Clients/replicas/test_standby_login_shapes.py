@@ -155,3 +155,17 @@ def test_secret_rotate_repairs_a_lockout(own_node: Node, database: Database, sha
         login.cli("rotate", login.name)
     assert database.accepts(login.read())
     wait_for(lambda: "rotation-lockout" not in login.findings(), 40, "the lockout to end", every=0.5)
+
+
+def test_a_lockout_follows_a_switch_over(standby: Regions, database: Database, tmp_path: Path) -> None:
+    home, away = standby.home, standby.away
+    standby.region_command(home, "standby", "add", AWAY, "--prefix", "prod/shop/")
+    outdated = url_of(database.new_user())
+    home.client().create_secret(Name=URL, SecretString=outdated)
+    with runner(home, tmp_path / "home", database):
+        rotate(home, URL, "--every", "30d", "--yes")
+        home.client().put_secret_value(SecretId=URL, SecretString=outdated)
+        wait_for_finding(home, "rotation-lockout")
+    standby.region_command(home, "switch-over", "--to", AWAY)
+    with runner(away, tmp_path / "away", database):
+        wait_for_finding(away, "rotation-lockout")

@@ -48,14 +48,17 @@ extension Transition {
         try save(rotation, of: record, replacing: originalRotation, in: &txn)
     }
 
-    /// Resumes the rotation of a secret that a switch-over has just moved here. Its login needs no check, since no
-    /// rotation was under way or held.
+    /// Resumes the rotation of a secret that a switch-over has just moved here. No rotation was under way or held,
+    /// so the check of its login holds none here. It only finds a lockout again, which no delivery carries.
     package mutating func resumeSwitchedRotation(of record: SecretRecord, in txn: inout WriteTransaction) throws {
         let originalRotation = try store.rotations.rotation(of: record, in: txn)
         var rotation = originalRotation
         var record = record
         rotation.dormancy = Dormancy(of: record, role: .primary, since: mutation.at)
         try resumeDormant(&rotation, of: &record, checksLogin: false, prefersOwnFunction: false, in: &txn)
+        if try store.rotations.watchesLogin(of: rotation, at: mutation.level, in: txn) {
+            rotation.recordWrite(to: record.reference, replacing: nil, at: mutation.at)
+        }
         try save(rotation, of: record, replacing: originalRotation, in: &txn)
     }
 
