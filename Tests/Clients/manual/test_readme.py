@@ -77,10 +77,10 @@ def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Datab
     assert "GetSecretValue" in checkout.run(audit_search)
 
     # The only deviation from the README: the test's PostgreSQL server listens on another port.
-    assert rotate.count('"port":5432') == 1
-    checkout.run(rotate.replace('"port":5432', f'"port":{database.port}'))
+    assert rotate.count(":5432") == 1
+    checkout.run(rotate.replace(":5432", f":{database.port}"))
     assert not database.accepts(database.login("app").with_changes(password="s3cret"))
-    assert "'app'" in checkout.run("python3 -", typed=application)
+    assert " app\n" in checkout.run(application)
 
     assert "s3cret" in checkout.run(crash)
 

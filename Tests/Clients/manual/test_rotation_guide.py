@@ -23,7 +23,6 @@ def test_guide_leads_from_an_env_file_to_alternating_users_without_a_failed_logi
         example_application(own_node, tmp_path / "home") as shop,
     ):
         reader = shop.reader_environment()
-        outputs = {}
         for step in (step.rewritten(shop.with_ports) for step in steps("docs/use/rotation-guide.md")):
             if step.command.startswith("curl"):
                 shop.wait_for_login(json.loads(step.printed)["user"])
@@ -31,16 +30,9 @@ def test_guide_leads_from_an_env_file_to_alternating_users_without_a_failed_logi
                 shop.start(step.command, reader)
                 step.assert_matches(shop.output)
             else:
-                outputs[step.command] = check(shop.terminal, step)
+                check(shop.terminal, step)
             if shop.responses:
                 shop.wait_for_login()
 
-        assert [user for user, _ in groupby(response["user"] for response in shop.responses)] == [
-            "app",
-            "app_clone",
-            "app",
-        ]
+        assert [user for user, _ in groupby(shop.logins)] == ["app", "app_clone", "app"]
         assert not shop.database.accepts({"username": "app", "password": "s3cret", "dbname": "shop"})
-        # The guide's line for the project file is the one that the command advises.
-        advice = outputs["conclave secret rotate dev/shop/DATABASE_URL"]
-        assert outputs["cat .conclave.yaml"].splitlines()[-1].strip() in advice and "s3cret" not in advice

@@ -8,13 +8,12 @@ import json
 import os
 import re
 import string
-import subprocess
-import sys
 import threading
 from collections import deque
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
 from aws_secretsmanager_caching import SecretCache, SecretCacheConfig
@@ -25,9 +24,10 @@ from support.findings import WATCHED, finding_log_lines, wait_for_finding, wait_
 from support.functions import command, wait_for_event, zip_archive
 from support.manual import Terminal, blocks
 from support.marks import LONG
-from support.node import Node, executable, new_name, new_value
+from support.node import Node, new_name, new_value
 from support.relay import relay
 from support.runner import running_runner
+from support.stopped_rotation import url_of
 from support.transcripts import check, checks_transcripts, steps
 from support.waiting import wait_for
 
@@ -311,36 +311,34 @@ def test_generated_passwords_follow_redshift_rules(conclave: Node, database: Dat
 @checks_transcripts("docs/use/databases.md#one-user")
 def test_manual_commands_rotate_one_user(conclave: Node, database: Database, tmp_path: Path) -> None:
     first = database.new_user()
-    (tmp_path / "app.json").write_text(json.dumps(first))
+    conclave.client().create_secret(Name="test/shop/DATABASE_URL", SecretString=url_of(first))
     terminal = Terminal(tmp_path, **{k: v for k, v in conclave.client_environment().items() if k.startswith("AWS_")})
 
     def adapt(text: str) -> str:
         # The other example uses the same name.
-        text = text.replace("prod", "test").replace("postgresql-", f"{database.kind}-")
-        return text if database.kind == "postgresql" else text.replace("its password.", "its password. Note: ...")
+        text = text.replace("prod", "test").replace("db.example.org", "127.0.0.1")
+        if database.kind == "mysql":
+            text = text.replace("PostgreSQL", "M...").replace("its password.", "its password. Note: ...")
+        return text.replace("User:    app", f"User: {first['username']}")
 
     for step in steps("docs/use/databases.md#one-user"):
         check(terminal, step.rewritten(adapt).with_extra_lines())
-    rotated = json.loads(conclave.client().get_secret_value(SecretId="test/shop/db")["SecretString"])
-    assert database.accepts(Login(rotated)) and not database.accepts(first)
+    assert database.accepts(login_in_url(conclave, "test/shop/DATABASE_URL", first)) and not database.accepts(first)
 
 
 @LONG
 def test_manual_commands_rotate_alternating_users(conclave: Node, database: Database, tmp_path: Path) -> None:
-    script = blocks("docs/use/databases.md", "Alternating users")[-1]
-    login = database.new_user().with_changes(masterarn="prod/dba/keeper")
-    (tmp_path / "app.json").write_text(json.dumps(login))
-    (tmp_path / "keeper.json").write_text(json.dumps(database.administrator))
-    path = os.pathsep.join([str(Path(executable()).parent), str(Path(sys.executable).parent), os.environ["PATH"]])
-    done = subprocess.run(
-        ["sh", "-ec", script],
-        cwd=tmp_path,
-        env={**conclave.client_environment(), "PATH": path},
-        capture_output=True,
-        text=True,
-    )
-    assert done.returncode == 0 and "TLS, verified" in done.stdout, done.stderr
-    client = conclave.client()
-    rotated = Login(json.loads(client.get_secret_value(SecretId="prod/shop/db")["SecretString"]))
+    first = database.new_user()
+    conclave.client().create_secret(Name="prod/shop/DATABASE_URL", SecretString=url_of(first))
+    terminal = Terminal(tmp_path, **{k: v for k, v in conclave.client_environment().items() if k.startswith("AWS_")})
+    (tmp_path / "keeper.url").write_text(url_of(database.administrator) + "\n")
+    terminal.run(blocks("docs/use/databases.md", "Alternating users")[-1])
+    assert "TLS, verified" in terminal.run("conclave rotation check prod/shop/DATABASE_URL")
+    rotated = login_in_url(conclave, "prod/shop/DATABASE_URL", first)
     assert rotated["username"].endswith("_clone")
     assert database.accepts(rotated)
+
+
+def login_in_url(node: Node, secret: str, first: Login) -> Login:
+    url = urlsplit(node.client().get_secret_value(SecretId=secret)["SecretString"])
+    return first.with_changes(username=url.username, password=url.password)
