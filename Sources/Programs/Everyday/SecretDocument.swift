@@ -86,7 +86,8 @@ struct SecretDocument {
     /// Replaces or adds top-level members.
     func setting(_ changes: [JSONMember]) -> SecretBytes {
         let ranges = Dictionary(
-            uniqueKeysWithValues: zip(members.map { Array($0.name.utf8) }, layout.children(at: layout.rootStart).map(\.value)))
+            uniqueKeysWithValues: zip(
+                members.map { Array($0.name.utf8) }, layout.children(at: layout.rootStart).map(\.value)))
         let replacements = changes.compactMap { change in
             ranges[Array(change.name.utf8)].map { ($0, change.value.serialized) }
         }
@@ -108,7 +109,8 @@ struct SecretDocument {
         let pieces = additions.enumerated().flatMap { index, member in
             [
                 SecretBytes(utf8: last == nil && index == 0 ? "" : ","), text.slice(last?.indent ?? 0..<0),
-                JSONValue.string(member.name).serialized, last.map { text.slice($0.separator) } ?? SecretBytes(utf8: ":"),
+                JSONValue.string(member.name).serialized,
+                last.map { text.slice($0.separator) } ?? SecretBytes(utf8: ":"),
                 member.value.serialized,
             ]
         }
