@@ -116,5 +116,12 @@ struct SecretRestore: AsyncParsableCommand {
         let outcome = SecretOutcome(try await secret.call("RestoreSecret"))
         // RestoreSecret gives the same response for a secret that was not deleted.
         options.printResult(outcome, "\(outcome.name) is available, and not scheduled for deletion.\n")
+        guard (try? await secret.client.lacksPermission("secretsmanager:DescribeSecret", on: outcome.arn)) == false,
+            let metadata = try? await secret.send("DescribeSecret").json.map(SecretMetadata.init),
+            metadata.json["RotationLambdaARN"] != nil, !metadata.isRotationEnabled
+        else { return }
+        FileHandles.printToStandardError(
+            "Warning: its rotation is off, as after any deletion. To turn it on: conclave secret rotate \(outcome.name)"
+        )
     }
 }

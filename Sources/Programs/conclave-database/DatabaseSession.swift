@@ -79,8 +79,12 @@ extension DatabaseSession {
             let isTLSError =
                 error.stage == .connection && (error.reason.contains("SSL") || error.reason.contains("certificate"))
                 && !error.reason.hasSuffix(login.turningTLSOff)
+            // No trust file helps a server that offers no TLS.
+            let advice =
+                error.reason.contains("does not support")
+                ? "Turn TLS on in the server. Otherwise, \(login.turningTLSOff)" : login.tlsAdvice
             var failure = Failure(
-                error.stage, "\(label) at \(login.server): \(error.reason)\(isTLSError ? ". " + login.tlsAdvice : "")")
+                error.stage, "\(label) at \(login.server): \(error.reason)\(isTLSError ? ". " + advice : "")")
             failure.isWrongPassword = error.isWrongPassword
             throw failure
         }

@@ -229,7 +229,9 @@ struct RotationSteps<Database: DatabaseSession> {
     private func loginOnSameServer(_ value: DatabaseSecret?, named name: String) throws(Failure) -> Login {
         let login = try Login(value, named: name, for: request.engine)
         guard login.server.lowercased() == currentLogin.server.lowercased() else {
-            throw Failure(.secret, "\(name) names another host or port than AWSCURRENT")
+            throw Failure(
+                .secret,
+                "\(name) names another host or port than AWSCURRENT: \(login.server) instead of \(currentLogin.server)")
         }
         return login
     }

@@ -49,7 +49,8 @@ struct DatabaseURLTests {
         ("postgres://zq:zq%zq@zq", "no escape"), ("postgres://zq:zq%00@zq", "UTF-8"),
         ("postgres://zq:zq zq@zq", "space"),
         ("postgres://zq:zq@zq:99999", "port"), ("postgres://zq:zq", "port"), ("postgres://zq@zq", "no password"),
-        ("postgres://:zq@zq", "no user"), ("postgres://zq?user=zq&password=z+q", "'+'"),
+        ("postgres://:zq@zq", "no user"), ("postgres://zq:zq@zq/zq;sslpassword=zq", "list of options"),
+        ("postgres://zq?user=zq&password=z+q", "'+'"),
     ])
     func `a refusal names the form and quotes nothing`(url: String, cause: String) throws {
         let refusal = try #require(throws: LoginRefusal.self) { try read(url) }

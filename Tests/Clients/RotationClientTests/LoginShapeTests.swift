@@ -59,9 +59,38 @@ struct LoginShapeTests {
         }
     }
 
+    private func membersShape(_ value: String) throws -> LoginShape {
+        var shape = LoginShape(form: .members)
+        let members = try #require(NamedValues(membersOf: SecretBytes(utf8: value)))
+        shape.sources = try #require(LoginSources.logins(in: members).first)
+        return shape
+    }
+
+    @Test func `every name for the user changes with it`() throws {
+        let value = #"{"PGHOST": "h", "PGUSER": "app", "PGUSERNAME": "app", "PGLOGIN": "other", "PGPASSWORD": "pw"}"#
+        let written = try membersShape(value).write(
+            user: "app_clone", password: SecretBytes(utf8: "pw"), into: SecretBytes(utf8: value))
+        #expect(written.unwipedString == value.replacing("app", with: "app_clone"))
+    }
+
+    @Test(arguments: ["DB_HOST", "DB_PORT", "DB_NAME", "DB_USERNAME"])
+    func `a member that joins the login later stops the rotation`(name: String) throws {
+        let value = #"{"DB_URL": "mysql://h", "DB_USER": "app", "DB_PASSWORD": "pw""#
+        let shape = try membersShape(value + "}")
+        try shape.check(SecretBytes(utf8: value + #", "PORT": "7"}"#), siblings: NamedValues([]))
+        #expect(throws: LoginRefusal.self) {
+            try shape.check(SecretBytes(utf8: value + #", "\#(name)": "7"}"#), siblings: NamedValues([]))
+        }
+    }
+
+    @Test func `only so many logins are looked for in one value`() {
+        let members = NamedValues((0..<1_000).map { ("\($0)", SecretBytes(utf8: "redis://:\($0)@h")) })
+        #expect(LoginSources.logins(in: members).count == LoginSources.loginsMax)
+    }
+
     @Test func `a shape survives its variables`() throws {
         var shape = LoginShape(form: .password)
-        shape.sources = try #require(LoginSources("username=a/DB_USER,host=a/b=c,url=x,ignored=y"))
+        shape.sources = try #require(LoginSources("username=a/DB_USER,host=a/b=c,user=w,url=x,ignored=y"))
         (shape.engine, shape.user, shape.database, shape.tls) = (.mariadb, "app", "shop", .verifyCA)
         (shape.server, shape.writtenServer, shape.administrator) = (LoginServer("[::1]:7"), "db", "keeper")
         #expect(try LoginShape(variables: shape.variables) == shape)
@@ -75,7 +104,7 @@ struct LoginShapeTests {
         ("host=db user=app password=pw", true),
         (#"{"a": {"url": "postgres://app:pw@db"}}"#, true), (#"{"DB_USER": "app", "DB_PASSWORD": "pw"}"#, true),
         (#"{"DB_USER": "other", "DB_PASSWORD": "pw"}"#, false), (#"{"REDIS_PASSWORD": "pw", "DB_NAME": "pw"}"#, false),
-        ("pw", false),
+        ("pw", false), (#"{"FLYWAY_USER": "app", "FLYWAY_PASSWORD": "pw"}"#, true), ("db:5432:*:app:pw", true),
     ])
     func `a copy has the same user and password`(value: String, isCopy: Bool) throws {
         let login = try LoginShape(form: .url).read(SecretBytes(utf8: "postgres://app:pw@db/shop"))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import threading
 from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
@@ -173,8 +174,50 @@ def test_a_bare_password_stops_when_its_host_moves_until_that_is_confirmed(concl
         folder.sm.rotate_secret(SecretId=folder.name + "DB_PASSWORD")
         assert f"127.0.0.1:{moved}" in folder.refusal("DB_PASSWORD")
         assert folder["DB_PASSWORD"] == password
-        folder.rotate("DB_PASSWORD", "--yes")
+        assert f"--host '127.0.0.1:{moved}'" in folder.refusal("DB_PASSWORD", "--yes")
+        folder.rotate("DB_PASSWORD", "--yes", "--host", f"127.0.0.1:{moved}")
     assert folder["DB_PASSWORD"] != password and database.accepts(login.with_changes(password=folder["DB_PASSWORD"]))
+
+
+@LONG
+def test_the_advice_for_separate_variables_leads_to_alternating_users_after_a_rotation(conclave, database):
+    login = database.new_user()
+    siblings = {"DB_ENGINE": database.engine, "DB_HOST": f"127.0.0.1:{database.port}", "DB_NAME": "shop"}
+    folder = Folder(conclave, {**siblings, "DB_USER": login["username"], "DB_PASSWORD": login["password"]})
+    folder.rotate("DB_PASSWORD", "--every", "30d", "--yes")
+    options = ("--admin", keeper(conclave, database), "--yes")
+    export, store = re.search(
+        r"conclave secret (export .*) \| conclave secret (.*)", folder.refusal("DB_PASSWORD", *options)
+    ).groups()
+    folder.cli(*store.split(), typed=folder.cli(*export.split()))
+    assert f"{folder.name}DB_PASSWORD" in folder.refusal("env", *options)
+    folder.cli("delete", folder.name + "DB_PASSWORD")
+    folder.rotate("env", *options)
+    printed = command(conclave, "run", "--secret", folder.name + "env", "--", "printenv", "DB_USER", "DB_PASSWORD")
+    user, password = printed.stdout.split()
+    assert user.endswith("_clone") and database.accepts(login.with_changes(username=user, password=password))
+    assert b"rotation is off" in folder.cli.attempt("restore", folder.name + "DB_PASSWORD").stderr
+
+
+@LONG
+def test_simultaneous_setups_leave_a_working_rotation_and_a_lost_function_is_replaced(conclave, database):
+    for delay in (0, 0.2, 0.4, 0.6):
+        login = database.new_user()
+        folder = Folder(conclave, {"URL": url(login)})
+        # The delay only varies the interleaving, and no assertion depends on it.
+        other = threading.Timer(delay, folder.cli.attempt, ("rotate", folder.name + "URL", "--yes"))
+        other.start()
+        folder.cli.attempt("rotate", folder.name + "URL", "--yes")
+        other.join()
+        function = folder.sm.describe_secret(SecretId=folder.name + "URL").get("RotationLambdaARN")
+        assert not function or folder.functions("URL")
+        assert database.accepts(login_in(folder["URL"], login))
+    folder.rotate("URL", "--yes")
+    function = folder.sm.describe_secret(SecretId=folder.name + "URL")["RotationLambdaARN"]
+    conclave.client(service="lambda").delete_function(FunctionName=function)
+    assert "add --yes" in folder.refusal("URL")
+    folder.rotate("URL", "--yes")
+    assert database.accepts(login_in(folder["URL"], login))
 
 
 @LONG

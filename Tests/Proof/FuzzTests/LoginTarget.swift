@@ -17,7 +17,7 @@ extension FuzzTarget {
             shape = LoginShape(form: .members)
             shape.sources = sources
         }
-        guard let login = try? shape.read(value) else { return !LoginParts.all(in: value).isEmpty }
+        guard let login = try? shape.read(value) else { return false }
         _ = try? shape.staleMembers(of: value)
         let user = shape.canChangeUser && login.engine != .valkey ? login.user.map(DatabaseLogin.otherUser) : nil
         guard let written = try? shape.write(user: user, password: SecretBytes(utf8: "new-password"), into: value)

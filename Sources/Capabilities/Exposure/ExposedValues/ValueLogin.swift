@@ -63,6 +63,7 @@ struct ValueLogin {
         guard !current.isEmpty else { return [] }
         let versions = history.versions.reversed().filter { !$0.isCurrent }.map { ($0, all(in: $0, of: history)) }
         let hasValkeyRotated = history.logins.isValkey || history.logins.hasLostFunction
+        let currentPlaces = Set(current.map(\.place))
         var previous: [ValueLogin] = []
         for login in current {
             // A URL under a name like `host` is neither a JSON login nor a variable, so it counts only once it rotates.
@@ -71,7 +72,7 @@ struct ValueLogin {
             }
             var isSearching = true
             for (version, logins) in versions {
-                let earlier = login.predecessors(among: logins, current: current)
+                let earlier = login.predecessors(among: logins, currentPlaces: currentPlaces)
                 if version.isPrevious { previous += earlier.filter { login.isValkey || $0.user != login.user } }
                 // Edits move AWSPREVIOUS, so the last rotation may lie further back.
                 guard isSearching else { continue }
@@ -87,9 +88,9 @@ struct ValueLogin {
     }
 
     /// Returns what this login was in another version, unless its password is the same. It may have moved since.
-    private func predecessors(among logins: [ValueLogin], current: [ValueLogin]) -> [ValueLogin] {
+    private func predecessors(among logins: [ValueLogin], currentPlaces: Set<String>) -> [ValueLogin] {
         logins.filter { other in
-            let hasMoved = other.isValkey == isValkey && !current.contains { $0.place == other.place }
+            let hasMoved = other.isValkey == isValkey && !currentPlaces.contains(other.place)
             return (other.place == place || hasMoved)
                 && !(hasSamePassword(as: other) && (isValkey || user == other.user))
         }

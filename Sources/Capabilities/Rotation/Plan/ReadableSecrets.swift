@@ -9,11 +9,13 @@ internal import State
 struct ReadableSecrets {
     /// Keeps the call's audit record, which lists every value, within its size limit.
     static let valuesMax = 400
+    static let byteCountMax = 1 << 20
     /// More folders than this at one level are taken for applications, unless that is the top level.
     static let environmentsMax = 20
 
     private let call: Call
     private var values: [String: SecretBytes?] = [:]
+    private var byteCount = 0
     /// Whether a listing, or the reading, has stopped at its limit.
     private(set) var isTruncated = false
 
@@ -34,6 +36,7 @@ struct ReadableSecrets {
             try $0.services.authorizer.value(ofSecret: id, VersionSelector(label: .current), $0)
         }
         if value.stored.arn.account == call.account { values[value.stored.arn.name.rawValue] = value.bytes }
+        byteCount += value.bytes.count
         return value
     }
 
@@ -46,7 +49,7 @@ struct ReadableSecrets {
 
     mutating func values(of names: [String]) async throws -> NamedValues {
         for name in names where values[name] == nil {
-            if values.count < Self.valuesMax {
+            if values.count < Self.valuesMax, byteCount < Self.byteCountMax {
                 values[name] = .some(try await find(name)?.bytes)
             } else {
                 isTruncated = true

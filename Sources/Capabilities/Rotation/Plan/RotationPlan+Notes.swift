@@ -6,8 +6,9 @@ extension RotationPlan.Login {
         var notes: [String] = []
         if !shape.siblings.isEmpty {
             notes.append(
-                "The server and the user are confirmed now, from \(shape.siblings.joined(separator: ", ")). If those "
-                    + "change, the password stops rotating until you confirm them again.")
+                "The set-up stores the server and the user from \(shape.siblings.joined(separator: ", ")). If those change, "
+                    + "the password stops rotating until you set it up again. It does not notice a new secret for the port or the host."
+            )
         }
         let isUserGiven = shape.user != nil && shape.sources.names[.username] == nil && login.engine != .valkey
         if shape.server != nil && shape.writtenServer == nil || isUserGiven && shape.sources.names[.address] == nil {
@@ -23,12 +24,12 @@ extension RotationPlan.Login {
         }
         if shape.form == .members {
             notes.append(
-                "Only this login rotates. Copies and imports then leave the whole secret alone, and a rollback can restore a dead password."
-            )
+                "Only one login of this secret can rotate. Importing or copying then skips the whole secret, and rolling "
+                    + "back any of its members also restores the password of that time.")
         }
         if let administrator, !name.folder.isEmpty, administrator.hasPrefix(name.folder) {
             notes.append(
-                "\(administrator) is in the application's folder, so the application can read it. Move it elsewhere.")
+                "\(administrator) is below \(name.folder), so an application with a grant on that folder can read it.")
         }
         notes.append(
             "The search for copies of the password covered what you may read in this folder, and under this name in "

@@ -41,6 +41,8 @@ struct RotationPlan: OutputStructure {
     /// Sentences that name no flag and no field.
     var notes: [String] = []
     var hasRunner = false
+    /// Whether only an edit of a sibling has led a bare password to another server than the confirmed one.
+    var hasServerMoved = false
     var function: Function?
     var replacedFunction: String?
 
@@ -58,6 +60,7 @@ struct RotationPlan: OutputStructure {
         json.array("Copies", copies) { $0.string($1.printable) }
         json.array("Notes", notes) { $0.string($1.printable) }
         json.member("HasRunner", hasRunner)
+        if hasServerMoved { json.member("ServerMoved", true) }
         if let function {
             json.object("Function") { json in
                 json.member("Name", function.name)

@@ -60,6 +60,12 @@ struct RotationPlanner {
         }
         try await findCopies(of: login, &shape)
         result.notes = planned.notes(for: name, isTruncated: secrets.isTruncated)
+        if shape.form == .password, input.host == nil, let confirmed = present?.shape?.server, confirmed != shape.server
+        {
+            result.hasServerMoved = true
+            result.notes.insert(
+                "The server was \(confirmed) until now. The check sends the password to the new one.", at: 0)
+        }
         if let present, present.kind?.takesLoginShape != true {
             result.notes.append("This replaces the function \(present.name).")
         }
@@ -125,7 +131,10 @@ struct RotationPlanner {
             return id
         }
         guard let found = try await secrets.find(id) else {
-            throw LoginRefusal(.administrator, "The administrator's secret does not exist, or you may not read it.")
+            throw LoginRefusal(
+                .administrator,
+                "The administrator's secret does not exist, or you may not read it. It holds the URL of a user who may create "
+                    + "users. If that user lacks a right, the check prints the SQL that grants it.")
         }
         let arn = found.stored.arn
         let foundName = arn.account == result.arn.account ? arn.name.rawValue : "\(arn)"

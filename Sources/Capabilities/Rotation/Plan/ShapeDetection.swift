@@ -35,6 +35,7 @@ struct ShapeDetection {
         shape.sources = LoginSources(password: name, among: siblings)
         let parts = try shape.sources.parts(in: siblings)
         for part in [LoginSources.Part.password, .engine, .sslmode] { shape.sources.names[part] = nil }
+        shape.sources.userCopies = []
         return try confirming(parts, shape)
     }
 
@@ -45,7 +46,8 @@ struct ShapeDetection {
         guard input.host == nil, input.user == nil, input.engine == nil else {
             throw LoginRefusal(.form, "A JSON login names its own engine, host and user. Edit those members instead.")
         }
-        let shape = LoginShape(form: .json)
+        var shape = LoginShape(form: .json)
+        shape.sources.userCopies = LoginSources(password: "password", among: members).userCopies
         let login = try shape.read(value)
         guard login.server != nil, login.user != nil, login.password != nil else {
             throw LoginRefusal(
@@ -65,7 +67,9 @@ struct ShapeDetection {
         if let member = input.member, let index = sources.urls.firstIndex(of: member) {
             // The chosen URL names the server.
             sources.urls.insert(sources.urls.remove(at: index), at: 0)
-            sources.names = sources.names.filter { $0.key == .username || $0.key == .password }
+            for part in LoginSources.Part.allCases where part != .username && part != .password {
+                if let name = sources.names.removeValue(forKey: part) { sources.ignored.append(name) }
+            }
         }
         var shape = LoginShape(form: .members)
         shape.sources = sources

@@ -7,6 +7,7 @@ internal import ValueScanning
 /// It takes only the host, port, database, user, password and TLS mode. No other option reaches the function's
 /// connection, so a URL can name no file of the runner.
 package struct DatabaseURL: Sendable {
+    package static let byteCountMax = 4_096
     private static let plainOptions: Set<String> = [
         "dbname", "database", "socket", "unixsocket", "localsocket", "host", "port", "sslmode", "ssl", "tls", "usessl",
         "requiressl",
@@ -20,6 +21,9 @@ package struct DatabaseURL: Sendable {
 
     /// A byte order mark and white space may surround the URL.
     package init(_ value: SecretBytes) throws(LoginRefusal) {
+        guard value.count <= Self.byteCountMax else {
+            throw LoginRefusal(.form, "The value is longer than \(Self.byteCountMax) bytes.")
+        }
         let url = value.trimmed
         if let refusal = ConnectionString.refusal(of: url) { throw refusal }
         guard let schemeText = URLScheme.text(of: url), let separator = value.firstIndex(of: "/", in: 0..<value.count)

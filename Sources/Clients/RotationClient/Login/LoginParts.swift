@@ -14,14 +14,6 @@ package struct LoginParts: Sendable {
     package var password: SecretBytes?
     package var tls: TLSMode?
 
-    /// Returns every login that a value holds by itself: as a URL, as a JSON login, or among the members of an environment.
-    package static func all(in value: SecretBytes) -> [LoginParts] {
-        guard let members = NamedValues(membersOf: value) else {
-            return [try? DatabaseURL(value).parts].compactMap { $0?.password == nil ? nil : $0 }
-        }
-        return LoginSources.logins(in: members).compactMap { try? $0.parts(in: members) }
-    }
-
     /// - Parameter socket: The options of a URL that lead its client to a socket instead of the host.
     mutating func setServer(_ text: String, socket: String = "") throws(LoginRefusal) {
         let isList = text.contains(",")

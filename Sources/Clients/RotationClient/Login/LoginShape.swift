@@ -1,3 +1,4 @@
+internal import CommandLine
 package import Crypto
 internal import JSON
 internal import ValueScanning
@@ -104,6 +105,12 @@ package struct LoginShape: Equatable, Sendable {
             throw LoginRefusal(.host, "The login has \(cause), and a rotation needs the address of the primary server.")
         }
         guard parts.user != nil else { throw LoginRefusal(form == .url ? .form : .user, "The login has no user.") }
+        // Plans and errors show both, so neither may be something else that was misread, such as another login.
+        guard parts.user?.contains("://") != true,
+            !["://", ";", "&", "="].contains(where: (parts.database ?? "").contains)
+        else {
+            throw LoginRefusal(.form, "The login's user or database looks like a URL or a list of options.")
+        }
         return DatabaseLogin(parts, at: server)
     }
 
@@ -133,7 +140,7 @@ package struct LoginShape: Equatable, Sendable {
     // MARK: Checking
 
     /// Fails if a rotation would now miss what the application reads: the siblings name another server or user, or the
-    /// members that hold the password are no longer the confirmed ones.
+    /// login's members are no longer the confirmed ones.
     package func check(_ value: SecretBytes, siblings: NamedValues) throws(LoginRefusal) {
         let login = try read(value)
         if form == .password {
@@ -148,6 +155,10 @@ package struct LoginShape: Equatable, Sendable {
             if let name = sources.urls.first(where: { url(named: $0, in: members, of: login) == nil }) {
                 throw LoginRefusal(.form, "The member \(name) is no longer a URL with this login.")
             }
+            if let name = sources.newMember(in: members) {
+                throw LoginRefusal(
+                    .form, "The member \(name) is new, and may name another server or user for this login.")
+            }
             if let name = try staleMembers(of: value).first {
                 throw LoginRefusal(.copies, "The member \(name) has the password too, and would go stale.")
             }
@@ -157,7 +168,7 @@ package struct LoginShape: Equatable, Sendable {
     /// Returns the members that hold the password, but that a rotation does not change.
     package func staleMembers(of value: SecretBytes) throws(LoginRefusal) -> [String] {
         guard form == .json || form == .members else { return [] }
-        let known = writtenSources.changedNames(includingUser: false) + sources.ignored
+        let known = Set(writtenSources.changedNames(includingUser: false) + sources.ignored)
         return PasswordCopies(of: try read(value)).names(in: try Self.members(of: value)).filter {
             !known.contains($0) && !known.contains(String($0.prefix { $0 != "#" }))
         }
@@ -202,8 +213,10 @@ package struct LoginShape: Equatable, Sendable {
         (old.user, old.password) = (credentials(in: value)?.user, credentials(in: value)?.password)
         var texts: [String: SecretBytes] = [:]
         if let name = writtenSources.names[.password] { texts[name] = password }
-        if let name = writtenSources.names[.username], let user, user != old.user {
-            texts[name] = SecretBytes(utf8: user)
+        if let user, user != old.user {
+            for name in writtenSources.userNames where members[name]?.trimmed.unwipedString == old.user?.trimmed {
+                texts[name] = SecretBytes(utf8: user)
+            }
         }
         for name in sources.urls {
             guard

@@ -23,17 +23,35 @@ package struct LoginSources: Equatable, Sendable {
         }
     }
 
+    /// How many logins are looked for in one value. With the next limit, it bounds the work on a value of any writer.
+    package static let loginsMax = 32
+    private static let partByteCountMax = 1_024
+
     package var names: [Part: String] = [:]
+    /// The members that repeat the user's name, as `DB_USER` may beside `DB_USERNAME`, and so change with it.
+    package var userCopies: [String] = []
     /// The members that are URLs with this login's user and password, and so change with it.
     package var urls: [String] = []
-    /// The members that had the password at the set-up, and that were allowed to go stale.
+    /// The members that the set-up has left out on purpose, such as a copy of the password that may go stale.
     package var ignored: [String] = []
 
     package init() {}
 
     /// The names whose values a rotation changes, if it changes the user too.
     package func changedNames(includingUser: Bool) -> [String] {
-        [includingUser ? names[.username] : nil, names[.password]].compactMap { $0 } + urls
+        (includingUser ? userNames : []) + [names[.password]].compactMap { $0 } + urls
+    }
+
+    var userNames: [String] { [names[.username]].compactMap { $0 } + userCopies }
+
+    /// Returns a member that seems to belong to this login by its name, but that the sources do not know.
+    func newMember(in members: NamedValues) -> String? {
+        guard let password = names[.password] else { return nil }
+        let found = LoginSources(password: password, among: members)
+        let known = Set(Array(names.values) + userCopies + ignored)
+        return (found.userNames + [Part.host, .port, .dbname, .address].compactMap { found.names[$0] }).first {
+            !known.contains($0)
+        }
     }
 
     /// Reads the login.
@@ -43,6 +61,10 @@ package struct LoginSources: Equatable, Sendable {
             return value
         }
         func text(_ part: Part) -> String? { names[part].flatMap { values[$0] }?.trimmed.unwipedString }
+        for (part, name) in names
+        where part != .password && part != .address && values[name]?.count ?? 0 > Self.partByteCountMax {
+            throw LoginRefusal(.form, "\(name) is longer than \(Self.partByteCountMax) bytes.")
+        }
         var parts = LoginParts()
         if let name = names[.address] ?? urls.first {
             let value = try required(name)
@@ -96,6 +118,10 @@ extension LoginSources {
                 part.suffixes.lazy.filter { prefix + $0 != "name" }
                 .compactMap { values.name(withKey: prefix + $0) }.first
         }
+        if let name = names[.username], let user = values[name] {
+            userCopies = Part.username.suffixes.compactMap { values.name(withKey: prefix + $0) }
+                .filter { $0 != name && values[$0]?.hasSameBytes(as: user) == true }
+        }
         if let name = names[.address], let value = values[name] {
             let url = try? DatabaseURL(value)
             if names[.host] != nil || url == nil || url?.parts.password != nil { names[.address] = nil }
@@ -108,7 +134,10 @@ extension LoginSources {
         var logins: [(sources: LoginSources, login: DatabaseLogin?)] = []
         // The function's variable separates names by commas.
         let entries = values.names.filter { !$0.contains(",") }.compactMap { name in values[name].map { (name, $0) } }
-        for (name, value) in entries where isNamedLikePassword(name) && !ConnectionString.matches(value) {
+        for (name, value) in entries
+        where logins.count < loginsMax && isNamedLikePassword(name) && !ConnectionString.matches(value) {
+            // Laravel's way to write that there is no password.
+            guard !value.hasSameBytes(as: SecretBytes(utf8: "null")) else { continue }
             let sources = LoginSources(password: name, among: values)
             let parts = try? sources.parts(in: values)
             if parts?.engine != nil || sources.isNamedForDatabase {
@@ -120,6 +149,7 @@ extension LoginSources {
             let parts = try? DatabaseURL(value).parts
             guard parts == nil || parts?.password != nil else { continue }
             let index = logins.firstIndex { $0.login.map { parts?.user != nil && parts?.mayBe($0) == true } == true }
+            guard index != nil || logins.count < loginsMax else { continue }
             if index == nil { logins.append((LoginSources(), parts.map { DatabaseLogin($0) })) }
             logins[index ?? logins.count - 1].sources.urls.append(name)
         }
@@ -142,6 +172,7 @@ extension LoginSources: LosslessStringConvertible {
             guard !name.isEmpty else { return nil }
             switch (key, Part(rawValue: String(key))) {
             case ("url", _): urls.append(name)
+            case ("user", _): userCopies.append(name)
             case ("ignored", _): ignored.append(name)
             case (_, let part?) where names[part] == nil: names[part] = name
             default: return nil
@@ -151,7 +182,8 @@ extension LoginSources: LosslessStringConvertible {
 
     package var description: String {
         let parts = Part.allCases.compactMap { part in names[part].map { "\(part)=\($0)" } }
-        return (parts + urls.map { "url=" + $0 } + ignored.map { "ignored=" + $0 }).joined(separator: ",")
+        let lists = [("user", userCopies), ("url", urls), ("ignored", ignored)]
+        return (parts + lists.flatMap { key, names in names.map { "\(key)=\($0)" } }).joined(separator: ",")
     }
 }
 

@@ -38,7 +38,8 @@ package struct PasswordCopies {
         let sources = LoginSources(password: name, among: values)
         do {
             let parts = try sources.parts(in: values)
-            return (parts.engine != nil || sources.isNamedForDatabase) && parts.mayBe(login) && isOnServer(parts.server)
+            return (parts.engine != nil || parts.user != nil || sources.isNamedForDatabase) && parts.mayBe(login)
+                && isOnServer(parts.server)
         } catch { return error != .otherEngine && sources.isNamedForDatabase }
     }
 
@@ -48,10 +49,11 @@ package struct PasswordCopies {
         return servers.contains { $0.mayBe(server, engine) }
     }
 
-    /// Searches a connection string, or a URL of a scheme such as `r2dbc:postgresql`, for the user and the password.
+    /// Searches a line of `.pgpass`, a connection string, or a URL of a scheme such as `r2dbc:postgresql`, for the user and the password.
     private func isUnparsedCopy(_ value: SecretBytes) -> Bool {
-        guard let password = login.password, let user = login.user, ConnectionString.matches(value) else {
-            return false
+        guard let password = login.password, let user = login.user else { return false }
+        guard ConnectionString.matches(value) else {
+            return servers == nil && value.contains(SecretBytes(":\(user):", password, ""))
         }
         let spellings = [password, password.percentEncoded]
         guard

@@ -15,18 +15,22 @@ struct FirstRotationCheck {
         /// The function rotates no database login.
         case notNeeded
         case skipped(reason: String)
+        /// Another caller's test or rotation has ended this check.
+        case displaced
         /// No runner has answered in time.
         case timedOut
     }
 
     /// Marks the only failed check that does not predict a failed rotation. `conclave-database` writes it.
     private static let repairablePhrase = "a rotation repairs"
+    private static let displacedDetail = "Another call has ended the test."
 
     let secret: SecretMetadata
     let client: APIClient
 
     func run(function: String, until deadline: ContinuousClock.Instant) async throws -> Outcome {
-        guard let kind = try await client.function(function).flatMap({ BuiltInFunction(rawValue: $0.kind) }),
+        let handler = try await client.configuration(ofFunction: function)?.json?["Handler"]?.text
+        guard let kind = handler.flatMap(BuiltInFunction.init(handler:)),
             kind != .generated, kind != .url
         else { return .notNeeded }
         for action in ["conclave:TestRotation", "conclave:DescribeRotation"]
@@ -45,16 +49,16 @@ struct FirstRotationCheck {
         guard let status = try await test.wait(until: deadline) else { return .timedOut }
         let event = test.lastEvent(in: status)
         let detail = event?["Detail"]?.text ?? "the check has no result"
+        if detail == Self.displacedDetail { return .displaced }
         return event?["Kind"]?.text == "testSucceeded" || detail.contains(Self.repairablePhrase)
             ? .passed : .failed(cause: detail.asOneLine, kind: kind)
     }
 }
 
 extension APIClient {
-    /// Returns nil if the function does not exist, or the caller may not read its configuration.
-    func function(_ arn: String) async throws -> FunctionView? {
+    /// Returns GetFunctionConfiguration's response; nil if the caller may not make that call.
+    func configuration(ofFunction arn: String) async throws -> SecretsAnswer? {
         guard try await !lacksPermission("lambda:GetFunctionConfiguration", on: arn) else { return nil }
-        let answer = try await lambda(.GET, "/\(arn.percentEncoded)/configuration")
-        return answer.status == 200 ? answer.json.map(FunctionView.init) : nil
+        return try await lambda(.GET, "/\(arn.percentEncoded)/configuration")
     }
 }

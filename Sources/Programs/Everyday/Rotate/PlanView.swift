@@ -18,6 +18,8 @@ struct PlanView {
     var copies: [String] { texts("Copies", in: json) }
     var replacedFunction: String? { json["ReplacedFunction"]?.text }
     var hasRunner: Bool { if case .bool(true)? = json["HasRunner"] { true } else { false } }
+    /// The new server of a bare password, if only an edit of a sibling has led there.
+    var movedServer: String? { json["ServerMoved"] == nil ? nil : json["Login"]?["Server"]?.text }
 
     private var name: String { json["Name"]?.text ?? "" }
 
@@ -47,7 +49,7 @@ struct PlanView {
         ]
         let remedy =
             isSet("TakesAdministrator")
-            ? "To avoid that, add --admin with the secret of a database administrator."
+            ? "To avoid that, store a database administrator's URL as a secret, and name that in --admin."
             : "Only a login in one secret, such as a URL, can avoid that by alternating users."
         let logins =
             isSet("LoginsCanFail")
@@ -55,7 +57,8 @@ struct PlanView {
             : "do not fail, since the old password works until the next rotation."
         let notes =
             [
-                "A program that reads the secret only once is locked out by a rotation. Start it with 'conclave run --restart'."
+                "A program that reads the secret only once is locked out by \(isSet("LoginsCanFail") ? "a" : "the second") rotation. "
+                    + "Start it with 'conclave run --restart'."
             ] + texts("Notes", in: json)
         return """
             Plan for \(name):
@@ -76,7 +79,7 @@ struct PlanView {
                 "'conclave secret edit \(name)' changes the value. For a form that cannot rotate in place, rotate a JSON login "
                     + "and build the value from it, as docs/use/run.md#map-variables shows. For another server, give --function."
             case .member:
-                "Choose one:"
+                "Name one, and repeat your options:"
                     + texts("Members", in: refusal).map { "\n  conclave secret rotate \("\(name)#\($0)".shellQuoted)" }
                     .joined()
             case .engine:
@@ -86,16 +89,27 @@ struct PlanView {
             case .tls: "Use --tls verify or verify-ca, and start the runner with the server's CA as --trust-file."
             case .administrator where !isSeparate: nil
             case .administrator:
-                "If the application cannot read a URL, store both variables in one JSON secret with 'conclave import env FILE "
-                    + "--secret NAME --write-project-file', delete the separate secrets, and rotate that one. Or leave --admin out."
+                "Leave --admin out, or \(singleSecretAdvice)"
             case .copies:
-                "  \(copies.joined(separator: "\n  "))\nGive each copy a database user of its own, or keep the variables in one JSON "
-                    + "secret, whose URLs rotate together. If no program uses a copy, delete it or add --allow-copies."
+                "  \(copies.joined(separator: "\n  "))\nIf no program uses a copy, delete it or add --allow-copies. Otherwise give it "
+                    + "a database user of its own"
+                    + (json["Login"]?["Shape"]?.text == "members" ? "." : ", or \(singleSecretAdvice)")
             case .unfinished:
                 "Finish it with 'conclave secret rotate \(name)', or end it with 'conclave rotation abandon \(name)'."
             case .upgrade, nil: nil
             }
         return [refusal?["Message"]?.text?.asOneLine, remedy].compactMap { $0 }.joined(separator: "\n")
+    }
+
+    /// Starts from the stored values, since the imported file may have a password that has rotated since.
+    private var singleSecretAdvice: String {
+        let folder = name.lastIndex(of: "/").map { String(name[...$0]) } ?? "FOLDER/"
+        return """
+            keep the variables in one JSON secret, in which the user, the password and URLs change together:
+              conclave secret export \(folder) --format json | conclave secret set \(folder)env
+            The application then reads it with 'conclave run --secret \(folder)env', or under 'secrets:' in place of the folder \
+            in .conclave.yaml. Once it does, delete the separate secrets, and rotate \(folder)env.
+            """
     }
 
     /// Whether the user and the password are separate variables.

@@ -58,11 +58,12 @@ struct RotationSetup {
         guard !metadata.isDeleted, !metadata.isReplica else { return nil }
         guard !hasOptions else { return try await follow(try await requirePlan()) }
         guard let presentFunction else { return try await chooseFirstFunction() }
-        // A plan reads the value, so a plain rotation makes none unless its function has something to keep up with.
-        if !confirmation.hasConsentFlag, !confirmation.isDryRun,
-            try await client.function(presentFunction)?.variables[LoginShape.formVariable] == nil
-        {
-            return nil
+        // A plan reads the value, so a plain rotation makes none unless its function has a shape to keep up with, or is gone.
+        if !confirmation.hasConsentFlag, !confirmation.isDryRun {
+            let answer = try await client.configuration(ofFunction: presentFunction)
+            guard
+                answer?.status == 404 || answer?.json.map(FunctionView.init)?.variables[LoginShape.formVariable] != nil
+            else { return nil }
         }
         guard try await !client.lacksPermission("secretsmanager:GetSecretValue", on: metadata.arn),
             let plan = try? await requirePlan(), plan.status != "noLogin"
@@ -118,6 +119,12 @@ struct RotationSetup {
             if !plan.hasRunner {
                 FileHandles.printToStandardError(
                     "Warning: no runner has been seen lately, and the check of the login needs one.")
+            }
+            // A script confirms whatever it is shown, and anybody who may write the sibling chooses that.
+            if let server = plan.movedServer, confirmation.isConfirmed {
+                throw CommandFailure(
+                    "\(name) is not rotated, since its server has changed, and --yes does not confirm that. If the new one is "
+                        + "right, add --host \(server.shellQuoted)")
             }
             guard try confirmation.confirm(typing: "rotate", format, condition: "To check the login and rotate it")
             else { return nil }
@@ -198,10 +205,17 @@ struct RotationSetup {
         case .skipped(let reason):
             FileHandles.printToStandardError("Warning: the login is not checked first\(reason)")
             return outcome
+        case .displaced:
+            throw CommandFailure(
+                "\(metadata.name) is not rotated, since somebody else is setting its rotation up. Wait, and run this command again."
+            )
         case .passed, .notNeeded, .timedOut: return outcome
         }
         // The corrected login may need another kind of function under the same name.
-        let isRemoved = (try? await function.registration?.remove(using: client)) != nil
+        var isRemoved = false
+        if let registration = function.registration {
+            isRemoved = (try? await removeIfUnused(registration.name)) == true
+        }
         throw CommandFailure(
             "\(metadata.name) is not rotated, since \(cause)\n"
                 + "No password has changed\(isRemoved && function.plan == nil ? ", and the function is removed" : ""). "
@@ -211,10 +225,19 @@ struct RotationSetup {
     /// Removes the function of the earlier set-up, whose role could still read the secret.
     func removeFunction(replacedBy function: Function?) async {
         guard let name = function?.plan?.replacedFunction else { return }
-        do { try await NewFunction(name: name, handler: "", rotating: [], reading: []).remove(using: client) } catch {
+        do { _ = try await removeIfUnused(name) } catch {
             FileHandles.printToStandardError(
                 "Warning: the earlier function is no longer used, and could not be removed: \(error)\n"
                     + "Remove it with 'conclave function delete \(name)'.")
         }
+    }
+
+    /// Another run of this command registers the same name, and may have begun to rotate with it.
+    private func removeIfUnused(_ function: String) async throws -> Bool {
+        let description = try await client.call("DescribeSecret") { $0.member("SecretId", metadata.arn) }.successBody()
+        guard description["RotationLambdaARN"]?.text.flatMap({ ARN($0) })?.resourceFields.dropFirst().first != function
+        else { return false }
+        try await NewFunction(name: function, handler: "", rotating: [], reading: []).remove(using: client)
+        return true
     }
 }

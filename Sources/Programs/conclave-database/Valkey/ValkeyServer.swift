@@ -39,7 +39,9 @@ struct ValkeyServer {
                 ? ""
                 : ", or allow CONFIG REWRITE with \"rewriteconfig\": true in \(connection.login.placeOfServerSettings)"
             throw Failure(
-                .secret, "\(name) would forget a new password at its next restart; give it an aclfile\(rewriteHint)")
+                .secret,
+                "\(name) would forget a new password at its next restart; give it an aclfile with the lines that ACL LIST prints "
+                    + "now (an empty one turns authentication off)\(rewriteHint)")
         }
         self.connection = connection
         self.infoFields = infoFields

@@ -210,7 +210,9 @@ struct ValkeySteps {
     private func loginOnSameServer(_ value: DatabaseSecret?, named name: String) throws(Failure) -> Login {
         let login = try Login(value, named: name, for: .valkey)
         guard login.server.lowercased() == currentLogin.server.lowercased() else {
-            throw Failure(.secret, "\(name) names another host or port than AWSCURRENT")
+            throw Failure(
+                .secret,
+                "\(name) names another host or port than AWSCURRENT: \(login.server) instead of \(currentLogin.server)")
         }
         return login
     }
