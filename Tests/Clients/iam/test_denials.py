@@ -376,7 +376,7 @@ OTHERS = {
     "secretsmanager": """
         DescribeSecret GetRandomPassword GetResourcePolicy ListResourcePolicies ListSecretVersionIds ListSecrets ValidateResourcePolicy""",
     "conclave": """
-        CheckStandby DescribeBackups DescribeRotationSchedule ListRunners ListSeals
+        CheckStandby DescribeBackups DescribeRotationSchedule ListRunners ListSeals PlanRotation
         ApplyAccessGrant DescribePerson EditPolicyGrant ListExposedValues PlanAccessGrants
         DeleteAccessGrant ListAccessGrants PutAccessGrant ListRequestableAccess ListRequestableNames DescribeOwnAccess
         ApproveAccessRequest CreateAccessRequest DenyAccessRequest EndAccessRequest ListAccessRequests

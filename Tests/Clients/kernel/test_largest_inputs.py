@@ -30,6 +30,14 @@ CONCLAVE_INPUTS = {
     "RetryRotation": lambda stock: {"SecretId": stock.secret},
     "DescribeRotation": lambda stock: {"SecretId": stock.secret},
     "TestRotation": lambda stock: {"SecretId": stock.secret, "FunctionName": stock.function},
+    "PlanRotation": lambda stock: {
+        "SecretId": stock.secret,
+        "Member": text(512),
+        "AdminSecretId": stock.secret,
+        "Host": text(512),
+        "User": text(128),
+        "PasswordSettings": {"EXCLUDE_CHARACTERS": text(256)},
+    },
     "ListRotations": lambda stock: {},
     "ListRunners": lambda stock: {},
     "DescribeRotationSchedule": lambda stock: {

@@ -17,8 +17,8 @@ struct FailoverOperationsTests {
             DenyAccessRequest DescribeOwnAccess DescribeRotation DescribeRotationSchedule DescribeSignIn EditPolicyGrant
             EndAccessRequest EndConsoleSession EndSignInSessions ExplainAccess ListAccessGrants ListAccessRequests
             ListMissingRights ListRequestableAccess ListRequestableNames ListRotations ListSignInSessions
-            PlanAccessGrants PutAccessGrant RenewConsoleSession RetryRotation SearchParameters SearchSecrets
-            TestRotation WatchSecrets
+            PlanAccessGrants PlanRotation PutAccessGrant RenewConsoleSession RetryRotation SearchParameters
+            SearchSecrets TestRotation WatchSecrets
             """,
             "secretsmanager": """
             BatchGetSecretValue CancelRotateSecret CreateSecret DeleteResourcePolicy DeleteSecret DescribeSecret

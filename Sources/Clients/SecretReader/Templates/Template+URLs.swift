@@ -2,9 +2,12 @@ internal import CommandLine
 
 /// Finds passwords that a template puts into a URL without escaping them.
 extension Template {
-    /// Kept apart from ``warnings``, since the template is right as long as its passwords need no escaping.
+    /// Kept apart from ``warnings``, since the template is right as long as its passwords need no escaping. A line
+    /// that has one of those gets no second warning.
     package var urlWarnings: [String] {
-        linesWithUnescapedUserInfo.map { "line \($0) of '\(path)': \(Self.userInfoWarning(about: "the URL"))" }
+        linesWithUnescapedUserInfo.filter { !linesWithWarnings.contains($0) }.map {
+            "line \($0) of '\(path)': \(Self.userInfoWarning(about: "the URL"))"
+        }
     }
 
     static func userInfoWarning(about url: String) -> String {

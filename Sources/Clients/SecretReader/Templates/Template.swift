@@ -26,6 +26,7 @@ package struct Template: Sendable {
     package let path: String
     /// Possible mistakes, each with its line. They depend only on the template's text, so they hold no secret value.
     package let warnings: [String]
+    let linesWithWarnings: Set<Int>
     let parts: [Part]
     /// The whole text, if it has only white space and NUL bytes.
     package let blankText: [UInt8]?
@@ -41,6 +42,7 @@ package struct Template: Sendable {
         do throws(InvalidValue) { parts = try parser.parts() } catch {
             throw CommandFailure("line \(parser.line) of '\(path)': \(error.reason)")
         }
+        linesWithWarnings = Set(parser.warnings.map(\.line))
         var seen: Set<String> = []
         let lineWarnings = parser.warnings.sorted { $0.line < $1.line }.map {
             "line \($0.line) of '\(path)': \($0.reason)"
