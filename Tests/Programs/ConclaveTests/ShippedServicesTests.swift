@@ -21,7 +21,7 @@ struct ShippedServicesTests {
                 "conclave:EndAccessRequest", "conclave:EndConsoleSession",
                 "conclave:ListAccessRequests",
                 "conclave:ListMissingRights", "conclave:ListRequestableAccess", "conclave:ListRequestableNames",
-                "conclave:RenewConsoleSession", "conclave:SearchParameters",
+                "conclave:PlanRotation", "conclave:RenewConsoleSession", "conclave:SearchParameters",
                 "conclave:SearchSecrets", "conclave:WatchSecrets", "ssm:GetParameters", "sts:AssumeRole",
                 "sts:AssumeRoleWithWebIdentity",
                 "sts:GetConsoleSession", "sts:GetFederationToken", "sts:GetSessionToken",

@@ -12,7 +12,6 @@ enum PlanRotation: Operation {
     static let name = "PlanRotation"
     static let cost = CostClass.query
     static let isReadOnly = true
-    static let allowsStaleRead = false
     static let isAuditedAsRead = true
     static let isSelfAuthorizing = true
 
