@@ -18,27 +18,27 @@ enum AuditFindingCode: String, FindingCode {
         switch self {
         case .auditOff:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "The cluster's [audit trail is off](docs/run/audit.md#switch-it-on-or-off).",
                 fix: "Run `conclave audit enable`.")
         case .auditOffOnNode:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "A node has the setting `audit: false`.",
                 fix: "Remove the setting, and restart the node.")
         case .auditFailing:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "A node [cannot write its trail](docs/run/audit.md#when-the-trail-cannot-be-written).",
                 fix: "Free some space, or fix the disk.")
         case .auditDamaged:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "Records of a node were changed or removed, or cannot be read.",
                 fix: "Run [`conclave audit repair`](docs/run/audit.md#repair-a-damaged-file) on that node.")
         case .auditNotForwarded:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     The [sink, syslog server](docs/run/audit.md#forward-it) or \
                     [archive](docs/run/audit.md#archive-it-in-s3) has accepted no waiting record for 15 seconds, or \
@@ -47,7 +47,7 @@ enum AuditFindingCode: String, FindingCode {
                 fix: "Fix the receiver, or the node's setting.")
         case .auditHistoryShort:
             FindingEntry(
-                .advice,
+                .advice, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A node [deletes records](docs/run/audit.md#how-long-it-is-kept) before `audit-keep-days`, because \
                     of `audit-keep-bytes`.
@@ -55,7 +55,7 @@ enum AuditFindingCode: String, FindingCode {
                 fix: "Set the size that the finding names, or lower `audit-keep-days`.")
         case .auditNotCopied:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     For 15 seconds, too few nodes have had a [copy](docs/run/audit.md#copies) of a node's newest \
                     records.
@@ -65,12 +65,12 @@ enum AuditFindingCode: String, FindingCode {
             )
         case .auditCopyFailing:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "A node cannot store its copies of the other nodes' trails.",
                 fix: "Free some space, or fix the disk.")
         case .auditCopyDamaged:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "A search, `audit verify` or the daily check has found damage in a node's copies.",
                 fix: "Run [`conclave audit repair`](docs/run/audit.md#repair-a-damaged-file) on that node.")
         }

@@ -20,7 +20,7 @@ enum BackupsFindingCode: String, FindingCode {
         switch self {
         case .backupUnscheduled:
             FindingEntry(
-                .advice,
+                .advice, fixTouches: .production, concernsStandby: false,
                 meaning: """
                     The cluster has no [backup schedule](docs/run/backup.md). It is a warning if a restore has dropped \
                     the schedule.
@@ -32,7 +32,7 @@ enum BackupsFindingCode: String, FindingCode {
                     """)
         case .backupLagging:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A change is more than 20 seconds old and not in the backup, so losing all nodes would lose it.
                     """,
@@ -42,12 +42,12 @@ enum BackupsFindingCode: String, FindingCode {
                     """)
         case .backupFailing:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "The last scheduled snapshot failed. It is critical if the schedule has saved nothing yet.",
                 fix: "Fix the cause. Setting the schedule again retries at once.")
         case .backupOverdue:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A snapshot is late by its interval or by an hour, whichever is less, and no attempt has reported a \
                     failure. It is critical if the schedule has saved nothing yet.
@@ -55,7 +55,7 @@ enum BackupsFindingCode: String, FindingCode {
                 fix: "Fix the findings on the majority, the clocks and the snapshots' directory or bucket.")
         case .backupMissing:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A node could not take over the backup: it cannot write to its `snapshot-directory` or \
                     `snapshot-url`, or the newest snapshot there is missing, unreadable or archived.
@@ -66,7 +66,7 @@ enum BackupsFindingCode: String, FindingCode {
                     """)
         case .backupVanished:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     After its start, the leader found none of the cluster's snapshots, so it could not check for \
                     [reverted machines](docs/run/backup.md#reverted-machines).
@@ -77,19 +77,19 @@ enum BackupsFindingCode: String, FindingCode {
                     """)
         case .backupNotPruned:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "The leader has saved a snapshot, and could not delete old ones or abort unfinished uploads.",
                 fix: "Give it [the rights](docs/run/backup.md#in-s3). The finding ends with the next snapshot.")
         case .backupUnproved:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A trial restore has failed, the first one is late, or the last one is more than 36 hours old.
                     """,
                 fix: "Fix the cause, then run `conclave operator snapshot drill`.")
         case .backupIncomplete:
             FindingEntry(
-                .advice,
+                .advice, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     Files of the backup are missing or cut, so `conclave operator snapshot list` leaves out the moments \
                     that need them. The leader makes the present restorable again by itself.
@@ -100,7 +100,7 @@ enum BackupsFindingCode: String, FindingCode {
                     """)
         case .backupForeignWriter:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     The backup has files that this cluster has not written, as from a \
                     [cloned machine](docs/run/backup.md#a-cloned-machine). The cluster backs up into another series.
@@ -111,7 +111,7 @@ enum BackupsFindingCode: String, FindingCode {
             )
         case .backupDatedAhead:
             FindingEntry(
-                .advice,
+                .advice, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "A snapshot's name has a time in the future, so a leader's clock was wrong, or is now.",
                 fix: """
                     Check the clocks. The snapshot is pruned in its turn, unless the schedule has `--no-continuous`. \

@@ -10,7 +10,7 @@ enum ExplainFindingCode: String, FindingCode {
         switch self {
         case .denyNeverApplies:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "No request can meet a condition of a stored Deny.",
                 fix: "Correct the condition.")
         }

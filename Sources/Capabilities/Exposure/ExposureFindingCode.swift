@@ -11,7 +11,7 @@ enum ExposureFindingCode: String, FindingCode {
         switch self {
         case .valueNotRotated:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: false,
                 meaning: """
                     An approved access has ended, and a value that the person saw [cannot be \
                     rotated](docs/use/requests.md#rotate-afterwards). For a [personal \
@@ -21,7 +21,7 @@ enum ExposureFindingCode: String, FindingCode {
                 fix: "Change the value at its source, and store the new one. A personal login must be rotated.")
         case .valuePartlyRotated:
             FindingEntry(
-                .advice,
+                .advice, fixTouches: .production, concernsStandby: false,
                 meaning: """
                     An approved access has ended, and only a part of a value that the person saw has changed.
                     """,

@@ -11,14 +11,14 @@ enum IAMFindingCode: String, FindingCode {
         switch self {
         case .rolePublic:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A role trusts a public issuer such as GitHub, and does not name the owner of the tokens.
                     """,
                 fix: "Add a condition that names the token's owner.")
         case .roleOpen:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A role accepts every account of the cluster, or every subject of your own identity provider.
                     """,

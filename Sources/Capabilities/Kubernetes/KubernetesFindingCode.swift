@@ -10,7 +10,7 @@ enum KubernetesFindingCode: String, FindingCode {
         switch self {
         case .chartNotApplied:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A node cannot reach Kubernetes' API server, or cannot apply a value of the [Helm \
                     chart](docs/run/kubernetes.md), such as `replicas`, `signIn` or another `region`.

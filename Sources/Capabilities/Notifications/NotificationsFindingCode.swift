@@ -11,7 +11,7 @@ enum NotificationsFindingCode: String, FindingCode {
         switch self {
         case .notificationsFailing:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     Three attempts in a row to deliver a [notification](docs/run/notifications.md) have failed, or the \
                     receiver asks to wait for more than a minute.
@@ -19,7 +19,7 @@ enum NotificationsFindingCode: String, FindingCode {
                 fix: "Fix the cause, and try it with `conclave notify test`. The message is sent again by itself.")
         case .notificationRefused:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     Within the last hour, a working receiver has \
                     [refused an event](docs/run/notifications.md#when-delivery-fails), which was redacted or dropped.

@@ -12,17 +12,17 @@ enum ParameterStoreFindingCode: String, FindingCode {
         switch self {
         case .parameterExpiresSoon:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "A parameter's [expiry](docs/use/parameters.md#expiry-and-reminders) will soon delete it.",
                 fix: "Write the parameter with a later expiration, or with the policies `[{}]`.")
         case .parameterUnchanged:
             FindingEntry(
-                .advice,
+                .advice, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "A parameter has not been written for longer than its `NoChangeNotification` allows.",
                 fix: "Write a new value.")
         case .parameterTierNearlyFull:
             FindingEntry(
-                .advice,
+                .advice, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "An account has 90 % of the parameters that a tier holds.",
                 fix: "Delete parameters, or use the Advanced tier.")
         }

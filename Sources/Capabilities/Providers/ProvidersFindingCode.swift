@@ -11,7 +11,7 @@ package enum ProvidersFindingCode: String, FindingCode {
         switch self {
         case .providerNotAllowed:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     Sign-in or joining pods need a provider, or a host of it, that nodes [may not \
                     call](docs/run/sign-in.md#allow-a-provider-for-programs).
@@ -22,7 +22,7 @@ package enum ProvidersFindingCode: String, FindingCode {
                     """)
         case .providerKeysStale:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     An [identity provider's keys](docs/run/sign-in.md#allow-a-provider-for-programs) have not been \
                     fetched for three intervals, or never.

@@ -15,7 +15,7 @@ enum ComparisonFindingCode: String, FindingCode {
         switch self {
         case .regionDiffers:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     A region has other values, policies, tags or identities than their primary, and a repair may lose \
                     a value or widen access. Critical if it stands for `cluster-reverted` during an upgrade.
@@ -23,7 +23,8 @@ enum ComparisonFindingCode: String, FindingCode {
                 fix: "Run `conclave region compare REGION`. Repeat here what you want to keep, and confirm the rest.")
         case .regionReplicaOrphaned:
             FindingEntry(
-                .warning, meaning: "A region serves a replica of something that this region does not replicate to it.",
+                .warning, fixTouches: .production, concernsStandby: true,
+                meaning: "A region serves a replica of something that this region does not replicate to it.",
                 fix: "Make it independent with the finding's command, and then keep or delete it.")
         }
     }

@@ -66,9 +66,9 @@ package struct ReplicasCapability: Capability {
             ReplicasFindingCode.replicaFailed, ReplicasFindingCode.accountReplicaFailed,
             StandbyFindingCode.standbyNameConflict,
         ]) {
-            [store = node.store, contactTracker] in
+            [store = node.store, catalog = node.findingCatalog, contactTracker] in
             try ReplicaFindings(store: store, contactTracker: contactTracker, scope: $0).findings(at: WallClock.now)
-                .withSafeAdvice(for: store.permissions())
+                .withSafeAdvice(for: store.permissions(), catalog: catalog)
         }
         return [
             findings, StandbyGate(node.member.stateHandle, logger: node.logger), RemoteKeyReader(store: node.store),
@@ -137,7 +137,7 @@ package struct ReplicasCapability: Capability {
             try ReplicaFindings(
                 store: node.store, contactTracker: contactTracker, predecessorTracker: predecessorTracker
             ).findings(at: WallClock.now)
-                .withSafeAdvice(for: node.store.permissions())
+                .withSafeAdvice(for: node.store.permissions(), catalog: node.findingCatalog)
         }
     }
 

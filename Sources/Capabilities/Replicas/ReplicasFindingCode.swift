@@ -19,7 +19,7 @@ package enum ReplicasFindingCode: String, FindingCode {
         switch self {
         case .regionRejoinNeeded:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     Another [region](docs/run/regions.md) has taken over from this one. If it was a standby, this \
                     region fails `/health`. Otherwise it still serves its old values.
@@ -27,17 +27,17 @@ package enum ReplicasFindingCode: String, FindingCode {
                 fix: "Run `conclave region rejoin REGION`.")
         case .regionNotRejoined:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "This region has taken over from another, which is back with its old values.",
                 fix: "Run `conclave region rejoin` in the other region.")
         case .regionOriginalReturned:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "A paired region's superseded cluster has been running within the last 20 seconds.",
                 fix: "[Save its last writes](docs/run/succession.md#when-the-original-returns), and stop it.")
         case .regionUnreachable:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     A paired region has refused the leader, or not answered it, for 10 seconds. A region that this \
                     cluster cannot dial shows only as `region-lagging`.
@@ -49,17 +49,17 @@ package enum ReplicasFindingCode: String, FindingCode {
                     """)
         case .regionLagging:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "A region has not confirmed a change for 20 seconds.",
                 fix: "`conclave region list` names the problem. Also fix `replica-failed`.")
         case .regionPaused:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "An operator or a restore has paused a region.",
                 fix: "Run `conclave region resume REGION`, or after a restore `conclave operator resume`.")
         case .regionAccountsWithoutHome:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     The [shared accounts](docs/run/regions.md#share-accounts) follow a region that is not their home, \
                     usually because it was restored to a time before it took over. They get no more changes.
@@ -67,7 +67,7 @@ package enum ReplicasFindingCode: String, FindingCode {
                 fix: "Follow the finding, which names the region in which to run `conclave region promote`.")
         case .regionAccountTooLarge:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .production, concernsStandby: true,
                 meaning:
                     "A change of a shared account was too large to receive, so its identities here are out of date.",
                 fix: """
@@ -76,7 +76,7 @@ package enum ReplicasFindingCode: String, FindingCode {
                     """)
         case .replicaFailed:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "A secret's replica in another region has failed.",
                 fix: """
                     Fix the cause, and replicate the secret again. If its name is taken there, delete that secret or \
@@ -84,7 +84,7 @@ package enum ReplicasFindingCode: String, FindingCode {
                     """)
         case .accountReplicaFailed:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A secret cannot be copied to its [replica in another \
                     account](docs/use/kms.md#replicas-in-other-accounts).

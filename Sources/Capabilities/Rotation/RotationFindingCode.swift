@@ -1,7 +1,7 @@
-internal import Operator
+package import Operator
 
 /// The codes of the findings that this capability reports.
-enum RotationFindingCode: String, FindingCode {
+package enum RotationFindingCode: String, FindingCode {
     case rotationLockout = "rotation-lockout"
     case rotationFailing = "rotation-failing"
     case rotationOverdue = "rotation-overdue"
@@ -19,13 +19,22 @@ enum RotationFindingCode: String, FindingCode {
     case rotationPaused = "rotation-paused"
     case deletionsOverdue = "deletions-overdue"
 
-    static let topic = "Rotation"
+    package static let topic = "Rotation"
 
-    var entry: FindingEntry {
+    /// Whether the finding says that a standby could not run a rotation's function. A switch-over's plan lists these.
+    package var isAboutStandbyFunction: Bool {
+        [
+            .standbyFunctionConflict, .standbyFunctionRoleDenied, .standbyFunctionRoleUnchecked,
+            .standbyFunctionKeyMissing,
+        ]
+        .contains(self)
+    }
+
+    package var entry: FindingEntry {
         switch self {
         case .rotationLockout:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .production, concernsStandby: false,
                 meaning: """
                     [Applications cannot log in](docs/use/databases.md#a-lockout). A built-in function has seen the \
                     database refuse the secret's current login, or has changed a user's only password in a rotation \
@@ -38,7 +47,7 @@ enum RotationFindingCode: String, FindingCode {
                     """)
         case .rotationFailing:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: false,
                 meaning: """
                     An attempt to [rotate a secret](docs/use/rotation.md) has failed, or a rotation was abandoned \
                     after `setSecret`. The finding quotes the error of a built-in function. Your own function's error \
@@ -50,12 +59,12 @@ enum RotationFindingCode: String, FindingCode {
                     """)
         case .rotationOverdue:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: false,
                 meaning: "A secret's rotation window has closed without a rotation.",
                 fix: "`conclave rotation show` says where the rotation stands.")
         case .rotationNoRunner:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: false,
                 meaning: """
                     An account's next step has waited for 15 seconds while no runner was busy, or for 5 minutes.
                     """,
@@ -64,7 +73,7 @@ enum RotationFindingCode: String, FindingCode {
                     """)
         case .rotationLoginRefused:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: false,
                 meaning: """
                     After a restore or a promotion, the database [refuses the secret's \
                     password](docs/use/rotation.md#login-checks). The secret is not rotated meanwhile.
@@ -75,7 +84,7 @@ enum RotationFindingCode: String, FindingCode {
                     """)
         case .rotationLoginUnchecked:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: false,
                 meaning: """
                     After a restore or a promotion, the secret's login [is not \
                     checked](docs/use/rotation.md#login-checks): the check waits or has failed, or the function is \
@@ -84,7 +93,7 @@ enum RotationFindingCode: String, FindingCode {
                 fix: "Fix the cause that the finding names, then run `conclave rotation check`.")
         case .personalLoginUnscheduled:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: false,
                 meaning: """
                     The rotation of a [personal login](docs/use/personal-logins.md) is off or has no schedule, so the \
                     person's access may never end.
@@ -92,7 +101,7 @@ enum RotationFindingCode: String, FindingCode {
                 fix: "Run `conclave secret rotate SECRET --every 1d`, or drop the user and delete the secret.")
         case .rotationDormant:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     This region has taken over secrets, and has not [resumed their \
                     rotation](docs/run/standby.md#rotation).
@@ -100,22 +109,22 @@ enum RotationFindingCode: String, FindingCode {
                 fix: "Run `conclave rotation resume`.")
         case .rotationInNeitherRegion:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "Replicas here have a primary whose rotation is dormant.",
                 fix: "Run `conclave rotation resume` in the primary's region.")
         case .rotationAwaitingStandby:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "A node has started, and the standby region has not confirmed that it has not taken over.",
                 fix: "Restore the link, or run `conclave rotation resume --without-standby`.")
         case .standbyFunctionConflict:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "The standby's own function differs from the primary's function of that name.",
                 fix: "Make them equal, or delete the standby's.")
         case .standbyFunctionRoleDenied:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     After a takeover, a function's role would not be allowed to rotate a secret or to use its key. \
                     Or the standby lacks a login's administrator or sibling secret, or the role may not read it. \
@@ -124,24 +133,24 @@ enum RotationFindingCode: String, FindingCode {
                 fix: "Replicate the missing secrets. Allow the standby's ARNs, and add its region to `kms:ViaService`.")
         case .standbyFunctionRoleUnchecked:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "The node has not checked the roles for all rotated replicas yet. It checks 500 a second.",
                 fix: "Wait.")
         case .standbyFunctionKeyMissing:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "The standby's copy of a function cannot use its variables, which are under a KMS key.",
                 fix: "Give an enabled key the same alias in both regions.")
         case .rotationPaused:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     The cluster was restored or reverted. It reports no finding on single rotations meanwhile.
                     """,
                 fix: "Run `conclave rotation resume`, once the original is gone for good.")
         case .deletionsOverdue:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: false,
                 meaning: """
                     Deletions that a [restore](docs/run/backup.md#restore-a-snapshot) held back happen within seven \
                     days.

@@ -12,7 +12,7 @@ enum SealsFindingCode: String, FindingCode {
         switch self {
         case .sealFailing:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A [seal](docs/run/seals.md) would not open its node. Files and credentials are tried every 10 \
                     seconds, a KMS or TPM every 10 minutes. It is critical if the node has no other seal that works.
@@ -20,7 +20,7 @@ enum SealsFindingCode: String, FindingCode {
                 fix: "Fix the cause before the node restarts, then run `conclave operator seal check` on its machine.")
         case .sealKeyWithData:
             FindingEntry(
-                .advice,
+                .advice, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "A seal's key file lies in the node's data directory.",
                 fix: """
                     Add a seal elsewhere, and remove that one. Move its key file to a safe place: older snapshots need \
@@ -28,7 +28,7 @@ enum SealsFindingCode: String, FindingCode {
                     """)
         case .sealKeyOnDataDisk:
             FindingEntry(
-                .advice,
+                .advice, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A seal's key file is on the file system of the node's data, so one copy of that disk opens every \
                     secret.

@@ -10,7 +10,7 @@ enum SignInFindingCode: String, FindingCode {
         switch self {
         case .signInFailing:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A node's last three sign-ins failed through the provider or settings, the latest within 15 \
                     minutes.

@@ -19,7 +19,7 @@ package enum StandbyFindingCode: String, FindingCode {
         switch self {
         case .switchOverNoPrimary:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     A [switch-over](docs/run/standby.md#switch-over) has made a secret or parameter read-only here, \
                     and the other region has not taken it over.
@@ -30,7 +30,7 @@ package enum StandbyFindingCode: String, FindingCode {
                     """)
         case .switchOverUnfinished:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     A [switch-over](docs/run/standby.md#switch-over) from or to this region has not ended, so writes \
                     may be refused. It is critical after 60 seconds.
@@ -41,34 +41,34 @@ package enum StandbyFindingCode: String, FindingCode {
                     """)
         case .standbyReplicaFailed:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "A standby region lacks secrets or parameters that a rule covers.",
                 fix: "Fix the cause that the finding names. The cluster retries within 5 minutes.")
         case .standbyNameConflict:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "A standby region has its own secret or parameter with a name that a rule covers.",
                 fix: "Compare the two, and [overwrite or delete](docs/run/standby.md#name-conflicts) one.")
         case .standbyReplicaOrphaned:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "A replica has had no primary since a restore or a takeover, and may be the last copy.",
                 fix:
                     "[Promote the newer region, or make the replica independent](docs/run/standby.md#after-a-restore), "
                     + "as the finding says.")
         case .standbyKeyMissing:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "A standby region has no KMS key with an alias that replicas wait for.",
                 fix: "Run the finding's commands, which create the key with this region's policy.")
         case .standbyKeyUnmatched:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "A rule's replica waits because its key has no alias, or its versions have different keys.",
                 fix: "Give the key an alias, or bring the labelled versions under one key.")
         case .standbyKeyPolicyDiffers:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     The keys with one alias differ between a region and its standby in policy, grants, tags, aliases \
                     or state.
@@ -76,7 +76,7 @@ package enum StandbyFindingCode: String, FindingCode {
                 fix: "Run the finding's commands. See [keys and policies](docs/run/standby.md#keys-and-policies).")
         case .standbyDenyDiffers:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     A policy denies `kms:Decrypt` for a key, but not for the standby's key with the same alias, so a \
                     promotion would end the Deny.
@@ -84,7 +84,7 @@ package enum StandbyFindingCode: String, FindingCode {
                 fix: "Name both keys in the Deny, or use `kms:ResourceAliases`.")
         case .standbyKeyPolicyUnenforced:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     A standby does not evaluate the policies, grants and tags of the primary's KMS keys, so it may \
                     serve callers whom the primary refuses.

@@ -19,6 +19,7 @@ package final class NodeContext: Sendable {
     package let counters: RequestCounters
     package let logger: Logger
     package let findings: FindingRegistry
+    package let findingCatalog: FindingCatalog
     package let certificate: ServedCertificate
     package let auditActions: [any AuditAction]
     let statusFlags: [StatusFlag]
@@ -29,7 +30,7 @@ package final class NodeContext: Sendable {
 
     package init(
         member: ClusterMember, store: StateStore, directory: DataDirectory, trail: Trail?, counters: RequestCounters,
-        statusFlags: [StatusFlag], auditActions: [any AuditAction],
+        statusFlags: [StatusFlag], auditActions: [any AuditAction], findingCatalog: FindingCatalog,
         findings: FindingRegistry, certificate: ServedCertificate, logger: Logger
     ) {
         self.member = member
@@ -40,6 +41,7 @@ package final class NodeContext: Sendable {
         self.statusFlags = statusFlags
         self.auditActions = auditActions
         self.findings = findings
+        self.findingCatalog = findingCatalog
         self.certificate = certificate
         self.logger = logger
     }

@@ -149,7 +149,8 @@ struct NodeProcess {
             member: member, store: store, directory: directory, trail: startingNode.member.node.trail,
             counters: RequestCounters(services: Conclave.services), statusFlags: Conclave.statusFlags,
             auditActions: Conclave.auditActions,
-            findings: findings, certificate: certificate, logger: logger)
+            findingCatalog: FindingCatalog(Conclave.findingCodes), findings: findings, certificate: certificate,
+            logger: logger)
         for start in starts { node.add(await start(node)) }
         return node
     }

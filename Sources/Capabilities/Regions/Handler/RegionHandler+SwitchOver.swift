@@ -180,7 +180,8 @@ extension RegionHandler {
         status.otherStandbys = try store.standby.records(.outgoing, in: txn)
             .filter { $0.region != status.region && !$0.rules.isEmpty }.map(\.region)
         status.functionWarnings = (try store.get(StoredFacts.key(.remote, of: status.region))?.facts?.findings ?? [])
-            .filter { $0.code.hasPrefix("standby-function-") }.map { "\($0.subject): \($0.text) \($0.advice)" }
+            .filter { RotationFindingCode(rawValue: $0.code)?.isAboutStandbyFunction == true }
+            .map { "\($0.subject): \($0.text) \($0.advice)" }
         return status
     }
 }

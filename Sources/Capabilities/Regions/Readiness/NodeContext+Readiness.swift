@@ -11,13 +11,6 @@ internal import State
 
 /// Collects this region's ``RegionFacts``.
 extension NodeContext {
-    /// The starts of the codes that concern a standby, and the codes which mean that other findings may be missing.
-    private static let relevantCodePrefixes = [
-        "region-", "standby-", "switch-over-", "replica-failed", "rotation-dormant", "rotation-in-neither-region",
-        "rotation-awaiting-standby", "rotation-paused", "disk-low", "no-majority", "no-leader", "node-starting",
-        "check-failed",
-    ]
-
     /// `uncovered` and `keys` are the results of a recent scan, or nil to scan now.
     func regionFacts(for region: String, uncovered: RegionFacts.Uncovered? = nil, keys: KeyFacts? = nil) async throws
         -> RegionFacts
@@ -57,9 +50,9 @@ extension NodeContext {
         let all = try await replicas.replicationFindings() + statusFindings
         let thirdRegions = Set(try store.replicas.regions().map(\.region.name)).subtracting([region])
         return StatusReport(findings: all).findings.filter { finding in
-            guard Self.relevantCodePrefixes.contains(where: finding.code.hasPrefix),
-                StandbyGap(rawValue: finding.code) == nil
-            else { return false }
+            guard findingCatalog.concernsStandby(finding), StandbyGap(rawValue: finding.code) == nil else {
+                return false
+            }
             let words = "\(finding.subject) \(finding.text)".split { !$0.isLetter && !$0.isNumber && $0 != "-" }
             return words.contains(region[...]) || thirdRegions.isDisjoint(with: words.map(String.init))
         }

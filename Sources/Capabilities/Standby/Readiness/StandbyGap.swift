@@ -19,7 +19,7 @@ package enum StandbyGap: String, FindingCode {
         switch self {
         case .unknown:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     One region of a standby rule has not [reported its state](docs/run/standby.md#what-would-we-lose) \
                     for 150 seconds, or not for the current rules.
@@ -27,12 +27,12 @@ package enum StandbyGap: String, FindingCode {
                 fix: "See that both regions have a leader and reach each other.")
         case .backfillRunning:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "A new rule has not reached all existing secrets and parameters.",
                 fix: "Wait. `conclave region standby list` shows the progress.")
         case .uncovered:
             FindingEntry(
-                .advice,
+                .advice, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     The primary has secrets or parameters that no rule covers, and that have no replica in the \
                     standby.
@@ -40,12 +40,12 @@ package enum StandbyGap: String, FindingCode {
                 fix: "Add a rule, unless you have left them out on purpose.")
         case .accountsNotShared:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "The regions of a rule do not share their accounts.",
                 fix: "Run `conclave region accounts share` in one, and `follow` in the other.")
         case .noRunner:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     An account rotates secrets in the primary, and no runner of it has polled the standby for two \
                     minutes.
@@ -53,12 +53,12 @@ package enum StandbyGap: String, FindingCode {
                 fix: "Start a [runner](docs/use/functions.md#the-runner) for the standby.")
         case .noSignIn:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "People can [sign in](docs/run/sign-in.md) to the primary, but not to the standby.",
                 fix: "Run `conclave sign-in enable` in the standby.")
         case .noProviders:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     The primary allows an [identity provider](docs/run/sign-in.md#allow-a-provider-for-programs) that \
                     the standby does not.
@@ -66,12 +66,12 @@ package enum StandbyGap: String, FindingCode {
                 fix: "Run `conclave operator provider allow` in the standby.")
         case .noBackups:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "The primary has a snapshot schedule, and the standby has none.",
                 fix: "Run `conclave operator snapshot schedule` in the standby.")
         case .noAuditArchive:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: """
                     The primary archives or forwards its audit trail and the standby does not, or the primary does \
                     neither. The second case is only advice.
@@ -79,7 +79,7 @@ package enum StandbyGap: String, FindingCode {
                 fix: "Set [`audit-archive-url`](docs/run/audit.md#archive-it-in-s3) on that region's nodes.")
         case .noRule:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "`conclave region standby check` has found no standby rule between the two regions.",
                 fix: "Add one with `conclave region standby add`.")
         }

@@ -28,7 +28,7 @@ package enum StandbyWarning: String, FindingCode {
                 fix: "Give every node of both regions the same `tls-names`, and let clients call that name.")
         case .nameMissing:
             FindingEntry(
-                .advice,
+                .advice, fixTouches: .production, concernsStandby: true,
                 meaning:
                     "A certificate of the standby lacks a public name of the primary. `standby check` shows it as a warning.",
                 fix: "Add the name to `tls-names`, or to your own certificate, on every node of the standby.")
@@ -71,6 +71,8 @@ package enum StandbyWarning: String, FindingCode {
     }
 
     private static func checkEntry(_ meaning: String, fix: String) -> FindingEntry {
-        FindingEntry(.warning, meaning: "Only in `standby check`. " + meaning, fix: fix)
+        FindingEntry(
+            .warning, fixTouches: .production, concernsStandby: true, meaning: "Only in `standby check`. " + meaning,
+            fix: fix)
     }
 }

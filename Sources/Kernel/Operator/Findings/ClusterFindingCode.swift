@@ -23,7 +23,7 @@ package enum ClusterFindingCode: String, FindingCode {
         switch self {
         case .noMajority:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .thisCluster, concernsStandby: true,
                 meaning: "A node has no leader, and reaches no more than half of the voting nodes, itself included.",
                 fix: """
                     Start the others, repair the network, or give it their [new \
@@ -32,24 +32,24 @@ package enum ClusterFindingCode: String, FindingCode {
                     """)
         case .noLeader:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .thisCluster, concernsStandby: true,
                 meaning: "A majority answers, but none of it has a leader.",
                 fix: "Fix the findings on disks and clocks, and check the links between all nodes.")
         case .noSpareNode:
             FindingEntry(
-                .advice,
+                .advice, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "The cluster stops serving if it loses one more node.",
                 fix: "Bring back missing nodes, or run `conclave cluster add`.")
         case .callerThrottled:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     The named caller has been [throttled](docs/use/clients.md#admission-control) for 10 seconds.
                     """,
                 fix: "Slow it down, or raise `requests-per-second-max` or `watchers-max`.")
         case .connectionsDropped:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     In the last 30 seconds, the node has [closed connections](docs/use/clients.md#connections) to make \
                     room for other clients.
@@ -57,12 +57,12 @@ package enum ClusterFindingCode: String, FindingCode {
                 fix: "Fix or block the client that the log names. For `connection-limit`, raise `connections-max`.")
         case .clocksDisputed:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .thisCluster, concernsStandby: true,
                 meaning: "No majority agrees on the time.",
                 fix: "Set all clocks.")
         case .clockJumped:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: false,
                 meaning: """
                     The clocks have [jumped by more than a day](docs/run/operate.md#when-all-clocks-jump), so \
                     scheduled deletions and pruning by age wait.
@@ -70,7 +70,7 @@ package enum ClusterFindingCode: String, FindingCode {
                 fix: "Set the clocks. If they are right, run `conclave operator resume`.")
         case .authorityExpiring:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     The cluster's certificate authority [ends within a year](docs/run/keys.md#when-the-authority-ends), \
                     or is not valid yet. It is critical in the last 30 days, and after the end.
@@ -78,7 +78,7 @@ package enum ClusterFindingCode: String, FindingCode {
                 fix: "[Replace the authority](docs/run/keys.md#replace-the-certificate-authority).")
         case .keyRotationStuck:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A [key rotation](docs/run/keys.md) waits for a node that does not answer, or has stopped at a \
                     damaged row.
@@ -89,7 +89,7 @@ package enum ClusterFindingCode: String, FindingCode {
                     """)
         case .authorityRotationStuck:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .production, concernsStandby: false,
                 meaning: """
                     A [rotation of the authority](docs/run/keys.md#replace-the-certificate-authority) waits for a \
                     region, or for a node that does not answer.
@@ -97,17 +97,17 @@ package enum ClusterFindingCode: String, FindingCode {
                 fix: "Start or remove the node; reach, resume or upgrade the region.")
         case .authorityRotationUnfinished:
             FindingEntry(
-                .advice,
+                .advice, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "The first step of a rotation of the certificate authority is done.",
                 fix: "Run `conclave operator rotate-authority --finish`.")
         case .upgradeUnfinished:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "The nodes run different releases. It is only advice if the releases have the same features.",
                 fix: "[Upgrade](docs/run/upgrade.md#upgrade-a-cluster) the others.")
         case .upgradeHeld:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     You have [held the upgrade](docs/run/upgrade.md#hold-an-upgrade). It is only advice if no upgrade \
                     waits.
@@ -115,7 +115,7 @@ package enum ClusterFindingCode: String, FindingCode {
                 fix: "Run `conclave cluster upgrade --activate`.")
         case .clusterIsCopy:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: true,
                 meaning: """
                     The cluster was restored, and is not [the successor](docs/run/succession.md). Findings whose fix \
                     would affect the original show this fix instead.
@@ -123,7 +123,7 @@ package enum ClusterFindingCode: String, FindingCode {
                 fix: "In a rehearsal, nothing. If the original is gone for good, run `conclave operator resume`.")
         case .clusterReverted:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .thisCluster, concernsStandby: true,
                 meaning: """
                     The cluster has [started from older disks](docs/run/succession.md#reverted-or-cloned-machines), \
                     and lacks changes that its backup or a region has. Or it is a clone of a running cluster.
@@ -131,7 +131,7 @@ package enum ClusterFindingCode: String, FindingCode {
                 fix: "Stop a clone. Otherwise run `conclave operator resume`.")
         case .clusterSuperseded:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .thisCluster, concernsStandby: true,
                 meaning:
                     "A paired region has accepted a successor of this cluster, which therefore fails `/health` and refuses clients.",
                 fix: "[Save its last writes](docs/run/succession.md#when-the-original-returns), and stop it.")

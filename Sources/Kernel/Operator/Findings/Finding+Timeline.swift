@@ -5,16 +5,6 @@ extension Finding {
     fileprivate static let resumeAdvice =
         "In a rehearsal, nothing. If the original is gone for good: conclave operator resume --data-dir DIRECTORY"
 
-    /// Whether the usual fix for a code acts on something that a copy shares with its original: other regions, the
-    /// sources of values, or the backup.
-    static func doesFixReachProduction(code: String) -> Bool {
-        let prefixes = [
-            "region-", "replica-", "standby-", "switch-over-", "authority-rotation-stuck", "rotation-",
-            "deletions-overdue", "value-", "backup-unscheduled", "clock-jumped", "personal-login-",
-        ]
-        return prefixes.contains { code.hasPrefix($0) }
-    }
-
     /// Returns the finding of a copy or a superseded cluster.
     ///
     /// - Parameter region: This cluster's region.
@@ -61,9 +51,11 @@ extension Finding {
 extension [Finding] {
     /// Keeps an inactive cluster from advising what would harm the active one. A copy advises resuming it instead. A
     /// superseded cluster omits such findings, since they concern its successor.
-    package func withSafeAdvice(for permissions: @autoclosure () throws -> ClusterPermissions) rethrows -> [Finding] {
+    package func withSafeAdvice(for permissions: @autoclosure () throws -> ClusterPermissions, catalog: FindingCatalog)
+        rethrows -> [Finding]
+    {
         try compactMap { finding in
-            guard Finding.doesFixReachProduction(code: finding.code) else { return finding }
+            guard catalog.fixTouchesProduction(finding) else { return finding }
             let holds = try permissions().holds
             guard !holds.contains(.superseded) else { return nil }
             var finding = finding

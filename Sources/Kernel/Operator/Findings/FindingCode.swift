@@ -8,15 +8,33 @@ package protocol FindingCode: RawRepresentable<String>, CaseIterable, Sendable {
     var entry: FindingEntry { get }
 }
 
-/// What the manual says about a ``FindingCode``. The texts are Markdown, with links from the repository's root.
+/// What a ``FindingCode`` declares about its findings. The texts are the manual's: Markdown, with links from the
+/// repository's root.
 package struct FindingEntry: Encodable, Sendable {
+    /// What the usual fix of a finding acts on.
+    package enum FixTarget: String, Encodable, Sendable {
+        /// Only the cluster that reports the finding, so the fix is harmless in a rehearsal.
+        case thisCluster
+        /// Something that a restored copy shares with its original: other regions, the databases and other sources of
+        /// values, or the backup. A copy, a reverted and a superseded cluster never advise such a fix.
+        case production
+    }
+
     /// The severity of the code's findings, unless one overrides it.
     package let severity: Finding.Severity
+    let fixTouches: FixTarget
+    /// Whether `conclave region standby check` lists the finding: it endangers a takeover, or means that findings
+    /// which do may be missing.
+    let concernsStandby: Bool
     let meaning: String
     let fix: String
 
-    package init(_ severity: Finding.Severity, meaning: String, fix: String) {
+    package init(
+        _ severity: Finding.Severity, fixTouches: FixTarget, concernsStandby: Bool, meaning: String, fix: String
+    ) {
         self.severity = severity
+        self.fixTouches = fixTouches
+        self.concernsStandby = concernsStandby
         self.meaning = meaning
         self.fix = fix
     }

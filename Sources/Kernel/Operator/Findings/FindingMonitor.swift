@@ -95,7 +95,9 @@ package final class FindingMonitor: Sendable {
             Check(name: Self.name(of: capability)) { try await capability.findings() }
         }
         let checks = (kernelChecks + capabilityChecks).map { check in
-            Check(name: check.name) { try await check.run().withSafeAdvice(for: node.store.permissions()) }
+            Check(name: check.name) {
+                try await check.run().withSafeAdvice(for: node.store.permissions(), catalog: node.findingCatalog)
+            }
         }
         self.init(
             probe, checks: checks, registry: node.findings, checkTimeout: .seconds(10),

@@ -17,36 +17,36 @@ package enum StateFindingCode: String, FindingCode {
         switch self {
         case .stateDamaged:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "A node's state file is damaged, and the node serves no clients.",
                 fix: "It [repairs itself](docs/run/damage.md#a-node-repairs-itself), or says why it cannot.")
         case .stateDiffers:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "The data of two nodes differs, and both pass their verification.",
                 fix: "[Choose the right one](docs/run/damage.md#choose-between-states).")
         case .stateRepaired:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A node has replaced its state, and keeps the old file. After a day, the finding is only advice.
                     """,
                 fix: "Check its disk and memory, then delete `state.damaged/`.")
         case .stateDeleted:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "The state file of a running node was deleted. A restart would lose it.",
                 fix: "`conclave operator compact` writes it again.")
         case .stateUnverified:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A verification could not be finished, or a row does not decrypt although its checksum matches.
                     """,
                 fix: "Fix the cause, then run `conclave cluster verify`.")
         case .logDamaged:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A node's log was damaged and may lack writes, so the node does not vote. Only a warning while \
                     there is a leader.
@@ -54,17 +54,17 @@ package enum StateFindingCode: String, FindingCode {
                 fix: "It [catches up by itself](docs/run/damage.md#a-damaged-log) if the others can elect a leader.")
         case .fileDamaged:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "A file would stop a running node's next start, and the node cannot rewrite it.",
                 fix: "Do not restart the node. [Fix the file](docs/run/damage.md#other-files), or replace the node.")
         case .fileRepaired:
             FindingEntry(
-                .warning,
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "A node has rewritten its log or a small file. After a day, the finding is only advice.",
                 fix: "Check its disk and memory, then delete `files-repaired`.")
         case .snapshotRejected:
             FindingEntry(
-                .critical,
+                .critical, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     A leader of a release before 0.10.0 sends a snapshot of a damaged state, so a node cannot catch \
                     up.
@@ -72,7 +72,7 @@ package enum StateFindingCode: String, FindingCode {
                 fix: "Upgrade the leader, or transfer the leadership.")
         case .stateMostlyFree:
             FindingEntry(
-                .advice,
+                .advice, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "More than half of a state file, and at least 16 MiB, is free.",
                 fix: "Run [`conclave operator compact`](docs/run/operate.md#shrink-the-state-file).")
         }
