@@ -180,7 +180,8 @@ let package = Package(
 
         // Replicated state, the request path and the operator's commands. The kernel names no capability.
         folder("Sources/Kernel", [
-            module("State", on: ["AuditRecords", "Keyring", "LMDB", "Requests", "Telemetry", logging]),
+            module("RecoveryRules", small),
+            module("State", on: ["AuditRecords", "Keyring", "LMDB", "RecoveryRules", "Requests", "Telemetry", logging]),
             module("PeerLinks", on: ["Raft", "TLS", "Telemetry", logging]),
             module("ClusterIdentity", on: ["Access", "PeerLinks", "State"], small),
             module("Node", on: ["AuditTrail", "ClusterIdentity", "WriteAheadLog"], plantedFaults),
@@ -296,6 +297,7 @@ let package = Package(
         ]),
 
         folder("Tests/Kernel", [
+            tests("RecoveryRulesTests", on: ["RecoveryRules"]),
             tests("StateTests", on: ["Backups", "Kubernetes", "SecretsSupport"]),
             tests("PeerLinksTests", on: ["PeerLinks", "SeededRandom", "SocketSupport"]),
             tests("ClusterIdentityTests", on: ["Kubernetes", "ClusterIdentity", "IdentityProvider", "SocketSupport"]),
