@@ -6,6 +6,7 @@ internal import Logging
 internal import Node
 package import Operator
 internal import Raft
+internal import RecoveryRules
 package import State
 internal import Synchronization
 internal import Telemetry
@@ -40,6 +41,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
     private var handler: BackupHandler { BackupHandler(clusterMember: node.member, snapshots: snapshots) }
 
     var snapshotStore: (any SnapshotStore)? { snapshots.settings.store }
+    package var witness: BackupWitness { BackupWitness(snapshots: snapshots) }
 
     package static func readSettings(from source: SettingsSource, _ shared: inout SharedSettings) throws(CommandFailure)
         -> BackupSettings
@@ -61,7 +63,9 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
     package func makeComponents() -> [any Component] { [] }
 
     package func serve(_ services: Services) -> [any LeaderTask] {
-        node.store.revertChecks.add { [weak seriesGuard] _ in try seriesGuard?.revertStatus() ?? .passed }
+        node.store.revertChecks.add { [weak seriesGuard] _ in
+            RecoveryFacts(.restart, .running, backup: try seriesGuard?.evidence() ?? .nothingNewer)
+        }
         let listingInterval = Duration.seconds(services.allowsShortSchedules ? 10 : 60)
         return [
             SeriesGuard.Loop(seriesGuard: seriesGuard, idleInterval: listingInterval),
@@ -111,7 +115,8 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
         let divergenceFindings = try seriesGuard.findings(backups)
         return backups.findings(
             at: WallClock.now, hasSnapshotStore: snapshots.settings.store != nil,
-            lostSchedule: try node.store.backups.scheduleBeforeRestore()) + (lag?.findings ?? [])
+            lostSchedule: try node.store.backups.scheduleBeforeRestore(),
+            isResumeUnfinished: try node.store.permissions().holds.contains(.resumeUnfinished)) + (lag?.findings ?? [])
             + storeMonitor.findings + verifier.findings
             + snapshots.pruningFindings(backups) + divergenceFindings
     }

@@ -1,6 +1,7 @@
 internal import ByteCodec
 internal import LMDB
 internal import Operator
+internal import Recovery
 internal import RegionLinks
 internal import Replicas
 internal import Rotation
@@ -68,7 +69,7 @@ struct ReplicaFindings: Sendable {
             ReplicasFindingCode.regionRejoinNeeded, subject: "region \(region)",
             text:
                 "Region \(region) has taken over \(takenOverText). \(effect)",
-            advice: isPaired ? "conclave region rejoin \(region) --data-dir DIRECTORY" : unpairedAdvice)
+            advice: isPaired ? ClusterPermissions.Hold.takenOver.advice(region: region) : unpairedAdvice)
     }
 
     private func undeliveredTakeoverFinding(by region: String) -> Finding {
@@ -99,7 +100,7 @@ struct ReplicaFindings: Sendable {
                     ReplicasFindingCode.regionPaused, subject: subject,
                     text:
                         "The region gets no changes, because an operator or a restore has paused it. Its replicas and accounts grow stale.",
-                    advice: "conclave region resume \(name) --data-dir DIRECTORY")
+                    advice: ClusterPermissions.Hold.regionPaused.advice(region: name))
             ]
         }
         var findings = try store.comparisons.findings(of: name, listedMax: scope.listedMax)

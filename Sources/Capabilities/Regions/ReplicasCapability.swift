@@ -5,6 +5,7 @@ internal import NIOPosix
 internal import Node
 package import Operator
 internal import Processes
+internal import RecoveryRules
 package import RegionLinks
 internal import Replicas
 internal import Rotation
@@ -29,11 +30,10 @@ package struct ReplicasCapability: Capability {
     }
     package static var limits: [LimitSection] { ReplicasLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
-    package static var operatorCommands: [any ParsableCommand.Type] { [OperatorResume.self] }
+    package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {
         [
             AdminRoute(RegionRequest.self) { try await $1.answer(on: $0.node) },
-            AdminRoute(ResumeRequest.self) { try await $1.answer(on: $0.node, by: $0.listener.handler) },
             AdminRoute(AcceptTimelineRequest.self) { try await $1.answer(by: $0.listener.handler) },
             .adminQuery(CheckStandby.self),
             AdminRoute(CompareRegionRequest.self) { try await $1.answer(by: $0.listener.handler) },
@@ -72,6 +72,7 @@ package struct ReplicasCapability: Capability {
         }
         return [
             findings, StandbyGate(node.member.stateHandle, logger: node.logger), RemoteKeyReader(store: node.store),
+            listener,
         ]
     }
 
@@ -89,7 +90,7 @@ package struct ReplicasCapability: Capability {
         replicator.contactTracker = contactTracker
         replicator.startIndex = member.node.foundIndex
         node.store.revertChecks.add { [startIndex = member.node.foundIndex] in
-            try $0.comparisons.revertStatus(since: startIndex)
+            RecoveryFacts(.restart, .running, regions: try $0.comparisons.revertEvidence(since: startIndex))
         }
         return [
             AccountReplicator(services),

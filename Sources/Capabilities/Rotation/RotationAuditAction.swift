@@ -2,7 +2,7 @@ internal import AuditRecords
 internal import Operator
 
 /// The actions that this capability records, besides API operations.
-enum RotationAuditAction: String, DocumentedAuditAction {
+package enum RotationAuditAction: String, DocumentedAuditAction {
     // Operator commands
     case resumeRotations = "ResumeRotations"
 
@@ -18,9 +18,9 @@ enum RotationAuditAction: String, DocumentedAuditAction {
     case functionCopyDeleted = "FunctionCopyDeleted"
     case functionCopyActivated = "FunctionCopyActivated"
 
-    static let topic = "Rotation"
+    package static let topic = "Rotation"
 
-    var summary: String {
+    package var summary: String {
         switch self {
         case .resumeRotations: "An operator ran 'conclave rotation resume'."
         case .rotationStarted: "A secret's rotation started."

@@ -17,11 +17,9 @@ package struct RotationCapability: SimpleCapability {
     package static var auditActions: [any DocumentedAuditAction] { RotationAuditAction.allCases }
     package static var findingCodes: [any FindingCode] { RotationFindingCode.allCases }
     package static var limits: [LimitSection] { RotationLimits.sections }
-    package static var commands: [any ParsableCommand.Type] { [RotationCommands.self] }
+    package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRoutes: [AdminRoute<Self>] {
-        [AdminRoute(RotationRequest.self) { try await $1.answer(on: $0.node, gate: $0.gate.current) }]
-    }
+    package static var adminRoutes: [AdminRoute<Self>] { [] }
 
     private let node: NodeContext
     private let rotationFindings: RotationFindings
@@ -69,7 +67,7 @@ package struct RotationCapability: SimpleCapability {
         guard let mayRotate = try? node.store.permissions().rotate.isAllowed else { return }
         page.add(
             "conclave_rotations_paused", .gauge,
-            "Whether a restored cluster still waits for 'conclave rotation resume'.", mayRotate ? 0 : 1)
+            "Whether a restored cluster still waits for 'conclave operator resume'.", mayRotate ? 0 : 1)
     }
 
     package func findings() async throws -> [Finding] {
@@ -88,10 +86,8 @@ extension RotationCapability {
         StatusFlag("rotationsPaused", notice: pauseNotice) { try !$0.store.permissions().rotate.isAllowed }
     }
 
-    /// The notice that commands print when the cluster's rotations are paused.
+    /// The notice of a command that knows that the cluster's rotations are paused, but not which hold pauses them.
     static let pauseNotice = """
-        Rotations are paused, as are functions and scheduled deletions, because this cluster was restored or reverted.
-        If its original is gone for good, run on one of its nodes: conclave operator resume --data-dir DIRECTORY
-        Never do that in a rehearsal. Like 'conclave rotation resume', it changes the original's passwords.
+        Rotations are paused, as are functions and scheduled deletions. 'conclave status' says why, and what to do.
         """
 }

@@ -14,6 +14,7 @@ internal import Notifications
 internal import Operator
 internal import ParameterStore
 internal import Providers
+internal import Recovery
 internal import Regions
 internal import Replicas
 internal import Rotation
@@ -41,6 +42,7 @@ extension Conclave: Program, SecretObserverProvider, ParameterObserverProvider, 
             ParameterStoreCapability<Conclave>.self,
             WatchCapability<Conclave>.self,
             BackupsCapability<Conclave>.self,
+            RecoveryCapability<Conclave>.self,
             SignInCapability.self,
             AccessRequestsCapability.self,
             ExplainCapability.self,

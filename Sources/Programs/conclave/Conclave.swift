@@ -12,6 +12,7 @@ internal import Kubernetes
 internal import Launcher
 internal import Login
 internal import Operator
+internal import Recovery
 internal import Rotation
 internal import Runner
 
@@ -25,8 +26,8 @@ struct Conclave: AsyncParsableCommand, Sendable {
         version: Release.version,
         groupedSubcommands: HelpGroups.grouping(
             [
-                DevCommand.self, ServeCommand.self, StatusCommand.self, ClusterGroup.self, ConnectionHelp.self,
-                AgentCommands.self, FunctionGroup.self,
+                DevCommand.self, ServeCommand.self, StatusCommand<Self>.self, ClusterGroup.self, ConnectionHelp.self,
+                AgentCommands.self, FunctionGroup.self, RotationCommandGroup.self,
                 ImportCommands.self, LoginCommand.self, LogoutCommand.self, WhoamiCommand.self, OperatorGroup.self,
                 SecretGroup.self,
                 RenderCommand.self, RunCommand.self, CompletionCommand<Self>.self, DumpReferenceCommand.self,
@@ -71,7 +72,7 @@ struct ClusterGroup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster", abstract: "Inspect the cluster and change its members.",
         subcommands: sorted(
-            ClusterCommands.all(of: Conclave.self) + [ClusterPods.self, ClusterRecover.self],
+            ClusterCommands.all(of: Conclave.self) + [ClusterPods.self, ClusterRecover<Conclave>.self],
             inOrder: "status members authority token pods"))
 }
 
@@ -85,6 +86,13 @@ struct FunctionGroup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "function", abstract: "Register the functions that rotate secrets, and run them.",
         subcommands: FunctionCommands.subcommands + [RunnerCommand.self])
+}
+
+struct RotationCommandGroup: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rotation",
+        abstract: "Show, retry, abandon and check rotations, and resume them after a promotion.",
+        subcommands: RotationCommands.subcommands + [RotationResume.self])
 }
 
 /// Sorts commands into the order shown by `--help`. Commands missing from `names` come last.

@@ -8,6 +8,7 @@ import Testing
 @testable import IAM
 @testable import Kubernetes
 @testable import Operator
+@testable import Recovery
 @testable import Replicas
 @testable import Rotation
 @testable import Seals

@@ -2,6 +2,7 @@ internal import Keyring
 internal import Logging
 internal import Node
 internal import Operator
+internal import RecoveryRules
 internal import State
 internal import Synchronization
 internal import Telemetry
@@ -51,12 +52,13 @@ final class SeriesGuard: Sendable {
     /// Notes that another leader has checked the backup while this node was running.
     func leaderDidShip() { wasBackupOwn.withLock { $0 = $0 ?? true } }
 
-    func revertStatus() throws -> RevertChecks.Status {
+    func evidence() throws -> RecoveryFacts.Evidence {
         let known = leadership.withLock { $0 }
-        if known.isExaminingRevert || known.pendingRevert != nil { return .behind }
+        if known.isExaminingRevert || known.pendingRevert != nil { return .newer }
         // Below this level a revert is only a note in the backup, which each leader must read itself.
         let hasPassed = try store.level() < .v0_12 ? known.hasPassed : wasBackupOwn.withLock { $0 } ?? known.hasPassed
-        return try hasPassed || store.backups.record().schedule == nil || store.revert() != nil ? .passed : .unanswered
+        return try hasPassed || store.backups.record().schedule == nil || store.revert() != nil
+            ? .nothingNewer : .pending
     }
 
     /// Whether the last check has found that this segment matches the log.
@@ -196,19 +198,7 @@ final class SeriesGuard: Sendable {
             wasBackupOwn: wasBackupOwn.withLock { $0 == true })
         let keepsSeries = cause == .foreignWriter && divergence.schedule != schedule
         if !keepsSeries { snapshots.checkedSeries.withLock { $0 = nil } }
-        switch cause {
-        case .revert:
-            leadership.withLock { $0.isExaminingRevert = true }
-            defer { leadership.withLock { $0.isExaminingRevert = false } }
-            let lost = try await LostHistory(snapshots).find(divergence)
-            logger.warning(
-                "this cluster has started behind its backup; those files stay, and a new backup series starts",
-                metadata: ["series": "\(divergence.schedule.seriesName)", "has_lost_changes": "\(lost != nil)"])
-            leadership.withLock { $0.pendingRevert = lost ?? $0.pendingRevert }
-        case .foreignWriter:
-            let writer = ForeignWriter(noticedAt: now, seriesStart: divergence.schedule.start)
-            leadership.withLock { $0.pendingWriter = writer }
-        }
+        try await carryOutNextStep(after: divergence, cause, at: now)
         try await recordPending(sharedIndex: divergence.overlap.sharedIndex, with: state)
         snapshots.vanishedSnapshot.withLock { $0 = nil }
         guard !keepsSeries else {
@@ -223,6 +213,30 @@ final class SeriesGuard: Sendable {
         if cause == .foreignWriter { await state.sleep(.milliseconds(Int.random(in: Self.jitterMilliseconds))) }
         try await startSeries(after: schedule, with: state)
         return false
+    }
+
+    /// Leaves the step's record pending.
+    private func carryOutNextStep(after divergence: Divergence, _ cause: Divergence.Cause, at now: Timestamp)
+        async throws
+    {
+        leadership.withLock { $0.isExaminingRevert = cause == .revert }
+        defer { leadership.withLock { $0.isExaminingRevert = false } }
+        var lost: RevertRecord.NewerBackup?
+        var evidence = RecoveryFacts.Evidence.rival
+        if cause == .revert {
+            lost = try await LostHistory(snapshots).find(divergence)
+            evidence = lost == nil ? .nothingNewer : .newer
+            logger.warning(
+                "this cluster has started behind its backup; those files stay, and a new backup series starts",
+                metadata: ["series": "\(divergence.schedule.seriesName)", "has_lost_changes": "\(lost != nil)"])
+        }
+        let step = RecoveryFacts(.restart, .running, backup: evidence).nextStep
+        leadership.withLock { [lost] in
+            if step == .recordRevert { $0.pendingRevert = lost }
+            if step == .reportRival {
+                $0.pendingWriter = ForeignWriter(noticedAt: now, seriesStart: divergence.schedule.start)
+            }
+        }
     }
 
     private func recordPending(sharedIndex: UInt64? = nil, with state: StateHandle) async throws {

@@ -1,16 +1,18 @@
 internal import Logging
+internal import RecoveryRules
 internal import Replicas
 internal import State
 
 extension LocalClusterContext {
-    /// Makes this cluster a reverted one (regions.md R29). Until its upgrade allows that, it only stores the notice
-    /// that release 0.11.0 shows as a finding.
+    /// Acts on what a region has shown of this cluster's disks (regions.md R29). Until its upgrade allows it to record
+    /// a revert, the cluster only stores the notice that release 0.11.0 shows as a finding.
     ///
     /// - Parameter wasDisplaced: Whether a clone took the region while this cluster ran. Their fork is then unknown.
-    func reportRevert(behind region: String, isContested: Bool, wasDisplaced: Bool = false) async throws {
+    func heed(_ evidence: RecoveryFacts.Evidence, of region: String, wasDisplaced: Bool = false) async throws {
+        guard RecoveryFacts(.restart, .running, regions: evidence).nextStep == .recordRevert else { return }
         if try store.level() >= .v0_12 {
             let command = TimelineCommand.recordRevert(
-                .region(region, isContested: isContested),
+                .region(region, isContested: evidence == .rival),
                 sharedIndex: wasDisplaced ? 0 : try store.comparisons.lastDeliveryIndex(to: region))
             logger.error(
                 "this cluster was reverted or cloned; 'conclave status' says what to do",

@@ -3,6 +3,7 @@ internal import ByteCodec
 internal import Crypto
 internal import Logging
 internal import NIOCore
+internal import RecoveryRules
 internal import Replicas
 internal import State
 
@@ -60,7 +61,7 @@ struct RollbackGuard: Sendable {
             let request = try await localCluster.runtime.runBlocking { try comparison.nextRequest() }
             return Delivery(session: session, kind: .comparison, batch: SecretBytes(copying: request.span.bytes))
         case .reverted:
-            try await localCluster.reportRevert(behind: region, isContested: false)
+            try await localCluster.heed(.newer, of: region)
             return nil
         case .passed:
             let index = localCluster.state.applier.accountChangeIndex

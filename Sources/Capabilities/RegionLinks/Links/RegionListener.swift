@@ -1,3 +1,4 @@
+internal import API
 internal import ClusterIdentity
 internal import Crypto
 internal import Logging
@@ -10,7 +11,7 @@ package import TLS
 /// Accepts connections from other regions on the listener for peer links. Thread-safe.
 ///
 /// Created before the node starts. Connections are refused until ``open(_:)`` is called.
-package final class RegionListener: Sendable {
+package final class RegionListener: Component {
     private static let pairingTimeout = TimeAmount.seconds(10)
 
     private let store: StateStore
@@ -24,6 +25,8 @@ package final class RegionListener: Sendable {
         self.store = store
         self.group = group
     }
+
+    package func everySecond() {}
 
     /// Nil until the node is serving.
     package var context: LocalClusterContext? { localCluster.withLock { $0 } }

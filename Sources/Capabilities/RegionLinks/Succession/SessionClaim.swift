@@ -1,6 +1,7 @@
 internal import ByteCodec
 internal import Crypto
 internal import NIOCore
+internal import RecoveryRules
 internal import Replicas
 internal import State
 
@@ -66,7 +67,7 @@ struct SessionClaim: Sendable {
             // A new leader of this same cluster may have raised the counter.
             try await localCluster.handle.catchUp()
             if try comparisons.isAhead(latest, of: region) {
-                try await localCluster.reportRevert(behind: region, isContested: true, wasDisplaced: !hasJustStarted)
+                try await localCluster.heed(.rival, of: region, wasDisplaced: !hasJustStarted)
                 if try localCluster.store.level() < .v0_12 {
                     try await localCluster.runtime.sleep(for: Self.retryDelayBeforeUpgrade)
                 }

@@ -5,6 +5,7 @@ internal import Crypto
 internal import Encodings
 internal import Keyring
 internal import Operator
+internal import Recovery
 internal import RegionLinks
 
 /// `conclave region ...`: manages the regions that hold replicas of this cluster's secrets, through a node on this

@@ -5,6 +5,7 @@ internal import Encodings
 internal import Node
 internal import Operator
 internal import Processes
+internal import Recovery
 internal import RegionLinks
 internal import Replicas
 internal import State

@@ -13,7 +13,7 @@ enum RegionRequest: AdminRequest {
     /// The response body contains the token.
     case createToken(validSeconds: Int64)
     case add(RegionPairing)
-    /// The response body is a ``ResumePlan`` if a restore had paused the region.
+    /// The response body is a `ResumePlan` if a restore had paused the region.
     case setPaused(Bool, region: String)
     /// The response body is a ``RegionRemoval``.
     case remove(region: String)
@@ -303,7 +303,7 @@ struct RegionList: Codable, Sendable {
             row.promotion.map { "Promotion \($0.number) took over from \(row.region) at \($0.at).\n" }
         }
         let rejoins = regions.filter { $0.needsRejoin == true }.map { row in
-            "Region \(row.region) has taken over, and this region serves old values. Run: conclave region rejoin \(row.region)\n"
+            "Region \(row.region) has taken over, and this region serves old values. Run: \(ClusterPermissions.Hold.takenOver.command(region: row.region))\n"
         }
         let table = TextTable.coloured(["REGION", "STATE", "WAITING", "LAG", "ENDPOINTS"], rows) {
             $1 == 1 ? regions[$0].colour : nil

@@ -99,7 +99,7 @@ extension RegionHandler {
     func waitForChanges(of region: String) async throws {
         let store = localCluster.store
         guard try store.replicas.deliveryPermission(to: region).isAllowed else { return }
-        _ = try await wait(for: .seconds(10)) { try !store.permissions().takenOverBy.contains(region) }
+        _ = try await localCluster.wait(for: .seconds(10)) { try !store.permissions().takenOverBy.contains(region) }
     }
 
     /// Rejoins the resources after the first batch, which ``RegionCommand/rejoinAsPlanned`` has handled.

@@ -5,6 +5,7 @@ package import Encodings
 internal import Logging
 package import NIOCore
 internal import ParameterStore
+package import Recovery
 package import RegionLinks
 package import Replicas
 internal import Requests
@@ -27,6 +28,8 @@ package struct RegionHandler: Sendable {
 
     let localCluster: LocalClusterContext
     let group: any EventLoopGroup
+
+    package var resumer: RegionResumer { RegionResumer(localCluster, group: group) }
 
     package init(_ localCluster: LocalClusterContext, group: any EventLoopGroup) {
         self.localCluster = localCluster
@@ -80,6 +83,21 @@ package struct RegionHandler: Sendable {
         try requireSuccess(
             try await localCluster.proposeAndWait(.setPaused(isPaused, region: region)),
             "region '\(region)' stays as it is")
+    }
+
+    /// Pauses a region, and withdraws an approval under which the leader would resume it.
+    func pause(region: String) async throws {
+        try await setPaused(true, region)
+        // Pauses again, since the leader may have resumed the region between the two entries.
+        if try await resumer.withdrawApproval(of: region) { try await setPaused(true, region) }
+    }
+
+    /// - Returns: The plan that was executed; nil if no restore had paused the region.
+    @discardableResult
+    package func resume(region: String) async throws -> ResumePlan? {
+        if let plan = try await resumer.resume(region: region) { return plan }
+        try await setPaused(false, region)
+        return nil
     }
 
     /// - Returns: The pending changes that the region will never receive.
@@ -173,7 +191,7 @@ package struct RegionHandler: Sendable {
     }
 
     /// The short plan ID that is shown to operators.
-    package static func id(ofPlan digest: Digest) -> String { String(digest.hex.prefix(16)) }
+    package static func id(ofPlan digest: Digest) -> String { digest.planID }
 
     func checkPlan(_ digest: Digest, is approvedID: String?) throws(CommandFailure) {
         guard let approvedID, approvedID != Self.id(ofPlan: digest) else { return }

@@ -2,6 +2,7 @@ package import ByteCodec
 internal import KMS
 internal import Keyring
 internal import LMDB
+package import RecoveryRules
 package import State
 
 /// A counter that a sender commits, and then has the receiver commit. It rises only in a delivery session, so unlike the
@@ -69,15 +70,15 @@ extension ComparisonQueries {
     }
 
     /// Whether each active region has passed this cluster's counter since the entry at `startIndex`.
-    package func revertStatus(since startIndex: UInt64) throws -> RevertChecks.Status {
-        var status = RevertChecks.Status.passed
+    package func revertEvidence(since startIndex: UInt64) throws -> RecoveryFacts.Evidence {
+        var evidence = RecoveryFacts.Evidence.nothingNewer
         for region in try store.replicas.regions().map(\.region.name)
         where try store.replicas.deliveryPermission(to: region, isAhead: false).isAllowed {
-            if try hasRollbackNotice(from: region) { return .behind }
+            if try hasRollbackNotice(from: region) { return .newer }
             let index = try lastDeliveryIndex(to: region)
-            if index > 0, index <= startIndex { status = .unanswered }
+            if index > 0, index <= startIndex { evidence = .pending }
         }
-        return status
+        return evidence
     }
 
     /// Whether the last verification has found a revert below ``FeatureLevel/v0_12``.

@@ -1,5 +1,5 @@
 internal import AWSClient
-internal import ArgumentParser
+package import ArgumentParser
 internal import CommandLine
 internal import HTTPClient
 internal import JSON
@@ -7,10 +7,10 @@ internal import Operator
 internal import RotationClient
 
 /// `conclave rotation`: shows and controls details of rotations that AWS's API does not expose.
-struct RotationCommands: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "rotation", abstract: "Show, retry, abandon and check rotations, and resume them after a restore.",
-        subcommands: [List.self, Show.self, Retry.self, Abandon.self, Check.self, Resume.self])
+package enum RotationCommands {
+    package static let subcommands: [any ParsableCommand.Type] = [
+        List.self, Show.self, Retry.self, Abandon.self, Check.self,
+    ]
 
     struct Target: ParsableArguments {
         @Argument(help: "Name or ARN of the secret.")

@@ -112,31 +112,31 @@ extension RotationQueries {
 }
 
 /// The result of ``StateHandle/resumeDormantRotations(prefersOwnFunctions:)``.
-struct DormancyReport {
+package struct DormancyReport {
     /// A rotation that is still dormant.
-    struct Problem: Codable {
-        let arn: String
-        let detail: String
+    package struct Problem: Codable, Sendable {
+        package let arn: String
+        package let detail: String
     }
 
     /// A function that resumed rotations run.
-    struct Function: Codable {
-        let arn: String
-        let role: String
-        let handler: String
-        let codeSha256: String
+    package struct Function: Codable, Sendable {
+        package let arn: String
+        package let role: String
+        package let handler: String
+        package let codeSha256: String
     }
 
-    var resumedCount = 0
-    var functions: [Function] = []
-    var problems: [Problem] = []
+    package var resumedCount = 0
+    package var functions: [Function] = []
+    package var problems: [Problem] = []
 }
 
 extension StateHandle {
     /// Enables every dormant rotation that has a function here, and requests a check of its login. Safe to repeat.
     ///
     /// - Returns: Nil if no rotation was dormant.
-    func resumeDormantRotations(prefersOwnFunctions: Bool) async throws -> DormancyReport? {
+    package func resumeDormantRotations(prefersOwnFunctions: Bool) async throws -> DormancyReport? {
         let (rotations, reasons) = try await runBlocking { [store] in
             let rotations = try store.rotations.dormant()
             var reasons: [RegionalFunctionKey?: String] = [nil: "Its function's ARN is not valid."]

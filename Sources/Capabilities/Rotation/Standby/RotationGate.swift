@@ -35,7 +35,7 @@ package protocol RotationHold: Sendable {
 
 extension ReplicatedState {
     /// Nil if the program has no replicas.
-    var rotationGate: (any RotationGate)? { components(of: (any RotationGate).self).first }
+    package var rotationGate: (any RotationGate)? { components(of: (any RotationGate).self).first }
 }
 
 extension RotationHold {
@@ -61,7 +61,7 @@ extension Call {
         throw APIError(
             .serviceUnavailable,
             "This node has not heard from the standby region \(region) since it started, and that region may have taken "
-                + "the secret over. Try again; if it has not taken over, the operator can run 'conclave rotation resume --without-standby'."
+                + "the secret over. Try again; if it has not taken over, the operator can run '\(ClusterPermissions.Hold.standbyUnconfirmed.command())'."
         )
     }
 }

@@ -12,19 +12,19 @@ package enum LoginChecks {
         await state.propose(.checkLogin, for: secrets)
     }
 
-    struct Progress: Codable, Sendable {
-        var pendingCount = 0
+    package struct Progress: Codable, Sendable {
+        package var pendingCount = 0
         /// Whether a runner is executing a test in an account that has pending checks.
-        var isRunning = false
+        package var isRunning = false
     }
 
     /// A login that is not known to work.
-    struct Problem: Codable, Sendable {
-        enum Status: String, Codable { case refused, unchecked }
+    package struct Problem: Codable, Sendable {
+        package enum Status: String, Codable { case refused, unchecked }
 
-        let arn: String
-        let status: Status
-        let detail: String
+        package let arn: String
+        package let status: Status
+        package let detail: String
     }
 }
 
@@ -47,7 +47,7 @@ extension StateHandle {
 
 extension RotationQueries {
     /// Returns the secrets of all accounts that this cluster rotates, except those that have no login.
-    func secretsWithRotatedLogins() throws -> [SecretARN] {
+    package func secretsWithRotatedLogins() throws -> [SecretARN] {
         let accounts = try store.withIndex(RotationGroup.self) { index, _ in Set(index.entries.keys.map(\.account)) }
         var secrets: [SecretARN] = []
         for account in accounts {
@@ -70,7 +70,7 @@ extension RotationQueries {
         return secrets
     }
 
-    func loginCheckProgress() throws -> LoginChecks.Progress {
+    package func loginCheckProgress() throws -> LoginChecks.Progress {
         let pendingCounts = try store.withIndex(RotationGroup.self) { index, _ in
             index.entries.filter { $0.key.kind == .loginCheckPending }.map { ($0.key.account, $0.value.count) }
         }
@@ -85,7 +85,7 @@ extension RotationQueries {
     }
 
     /// Returns the secrets whose login is refused or unchecked.
-    func unverifiedLogins() throws -> [(arn: SecretARN, problem: LoginChecks.Problem)] {
+    package func unverifiedLogins() throws -> [(arn: SecretARN, problem: LoginChecks.Problem)] {
         try store.withIndex(RotationGroup.self) { index, txn in
             var logins: [(arn: SecretARN, problem: LoginChecks.Problem)] = []
             for (group, entries) in index.entries where [.loginRefused, .loginUnchecked].contains(group.kind) {

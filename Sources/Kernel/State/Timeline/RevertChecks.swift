@@ -1,18 +1,13 @@
+package import RecoveryRules
 internal import Synchronization
 
 /// Tells whether a node that has just started may still learn of a revert (regions.md R29). Older disks have deletions
 /// that were since cancelled, and rotations that were since done. Not replicated. Thread-safe.
 package final class RevertChecks: Sendable {
-    package enum Status: Sendable {
-        case passed
-        /// Counts until the timeout, so that an unreachable backup or region stops nothing for good.
-        case unanswered
-        /// There is evidence, but no ``RevertRecord`` yet.
-        case behind
-    }
+    /// Returns what one witness has shown, and no ``RevertRecord`` covers yet.
+    package typealias Check = @Sendable (StateStore) throws -> RecoveryFacts
 
-    package typealias Check = @Sendable (StateStore) throws -> Status
-
+    /// How long a check may wait, so that an unreachable backup or region stops nothing for good.
     private static let timeout = Duration.seconds(20)
 
     private let checks = Mutex<[Check]>([])
@@ -33,7 +28,7 @@ package final class RevertChecks: Sendable {
     /// since the first call starts the timeout.
     package func isVerdictPending(in store: StateStore) -> Bool {
         guard haveEnded.load(ordering: .relaxed) else { return areOpen(in: store) }
-        return checks.withLock { $0 }.contains { (try? $0(store)) == .behind }
+        return checks.withLock { $0 }.contains { (try? $0(store))?.nextStep == .recordRevert }
     }
 
     fileprivate func areOpen(in store: StateStore) -> Bool {
@@ -43,8 +38,8 @@ package final class RevertChecks: Sendable {
             return .now >= end
         }
         let isAnyOpen = checks.withLock { $0 }.contains { check in
-            let status = (try? check(store)) ?? .unanswered
-            return status == .behind || status == .unanswered && !hasTimedOut
+            let step = (try? check(store))?.nextStep ?? .wait
+            return step == .recordRevert || step == .wait && !hasTimedOut
         }
         if !isAnyOpen { haveEnded.store(true, ordering: .relaxed) }
         return isAnyOpen

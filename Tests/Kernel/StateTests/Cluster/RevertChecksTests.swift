@@ -1,3 +1,4 @@
+import RecoveryRules
 import Synchronization
 import Testing
 
@@ -9,10 +10,10 @@ struct RevertChecksTests {
     @Test func `the verdict is pending until every check has passed, and again if one finds evidence`() throws {
         let fixture = try StoreFixture()
         let checks = RevertChecks()
-        let status = Mutex(RevertChecks.Status.unanswered)
-        checks.add { _ in .passed }
-        checks.add { _ in status.withLock { $0 } }
-        let sequence: [RevertChecks.Status] = [.unanswered, .behind, .passed, .unanswered, .behind]
+        let status = Mutex(RecoveryFacts.Evidence.pending)
+        checks.add { _ in RecoveryFacts(.restart, .running) }
+        checks.add { _ in RecoveryFacts(.restart, .running, backup: status.withLock { $0 }) }
+        let sequence: [RecoveryFacts.Evidence] = [.pending, .newer, .nothingNewer, .pending, .newer]
         let verdicts = sequence.map { next in
             status.withLock { $0 = next }
             return checks.isVerdictPending(in: fixture.store)

@@ -15,7 +15,7 @@ package struct FunctionKey: Hashable, Sendable {
     }
 
     /// Extracts NAME, the seventh field of `arn:aws:lambda:REGION:ACCOUNT:function:NAME`.
-    static func name(in arn: String) -> String { ARN(arn)?.resourceFields.dropFirst().first ?? "" }
+    package static func name(in arn: String) -> String { ARN(arn)?.resourceFields.dropFirst().first ?? "" }
 }
 
 /// Identifies one upload of a zip file, which is replicated through the log in parts.

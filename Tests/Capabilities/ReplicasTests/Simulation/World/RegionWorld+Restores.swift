@@ -1,3 +1,4 @@
+@testable import Recovery
 @testable import RegionLinks
 @testable import Regions
 @testable import Replicas
@@ -61,7 +62,7 @@ extension RegionWorld {
                 try await handler.resume(region: unattendedRegion)
                 return
             }
-            let plan = try await handler.resumePlan(takingNewer: takesNewer)
+            let plan = try await handler.resumer.resumePlan(takingNewer: takesNewer)
             cluster.resumedRegions.formUnion(plan.regions.map(\.region))
             for region in plan.regions {
                 scheduler.log(
@@ -69,7 +70,7 @@ extension RegionWorld {
                 ledger.recordPlan(
                     region.lost + region.taken.filter { $0.change == .replaced }, in: cluster, with: region.region)
             }
-            try await handler.resume(takingNewer: takesNewer, plan: plan.id)
+            try await handler.resumer.resume(takingNewer: takesNewer, plan: plan.id)
         }
     }
 }

@@ -1,6 +1,6 @@
+internal import Backups
 internal import CommandLine
-internal import Node
-internal import Operator
+internal import RegionLinks
 internal import Replicas
 internal import State
 
@@ -8,35 +8,36 @@ internal import State
 struct RevertResumer {
     private static let backupTimeout = Duration.seconds(15)
 
-    private let node: NodeContext
+    private let localCluster: LocalClusterContext
+    private let backup: BackupWitness
     private let isBackupExamined: Bool
     private let record: RevertRecord
 
     /// Returns nil unless the cluster is reverted. Waits for the backup's evidence, since a region's may come first.
-    init?(on node: NodeContext, by handler: RegionHandler) async throws {
-        let reporter = try node.capability((any NewerBackupReporter).self)
-        isBackupExamined = try await handler.wait(for: Self.backupTimeout) {
-            try !reporter.hasUnexaminedBackup(on: node)
-        }
-        guard let record = try node.store.revert() else { return nil }
-        self.node = node
+    init?(_ localCluster: LocalClusterContext, backup: BackupWitness) async throws {
+        isBackupExamined = try await localCluster.wait(for: Self.backupTimeout) { try !backup.isUnexamined() }
+        guard let record = try localCluster.store.revert() else { return nil }
+        self.localCluster = localCluster
+        self.backup = backup
         self.record = record
     }
 
     /// Adds what the comparisons with regions do not cover.
     func extend(_ plan: inout ResumePlan) async throws {
         plan.isReverted = true
-        plan.newerBackup = try await backupReport(afterTaking: plan.regions.flatMap(\.taken))
+        plan.newerBackup = await backupReport(afterTaking: plan.regions.flatMap(\.taken))
         if !isBackupExamined, record.backup == nil { plan.hasUncomparedBackup = true }
         // A machine that was reverted with its memory takes its own lost files for a clone's.
-        let foreignSeries = try node.capability((any NewerBackupReporter).self).foreignSeries(on: node)
+        let foreignSeries = try backup.foreignSeries()
         if foreignSeries != record.backup?.series { plan.foreignSeries = foreignSeries }
         plan.isContested = record.isContested
         let revokedKeys = plan.regions.flatMap(\.revokedKeys).subjects
         plan.newerBackup?.lost.removeAll { revokedKeys.contains($0.subject) }
         // The comparison with a backup covers KMS keys.
         if record.backup == nil,
-            try plan.regions.contains(where: { try node.store.comparisons.rollbackNotice(for: $0.region).isLoss })
+            try plan.regions.contains(where: {
+                try localCluster.store.comparisons.rollbackNotice(for: $0.region).isLoss
+            })
         {
             plan.hasUncomparedKeys = true
         }
@@ -51,20 +52,19 @@ struct RevertResumer {
                 + "did not list; run 'conclave operator resume' for a new plan")
         if let listed = plan.newerBackup, listed.problem == nil, plan.regions.contains(where: { !$0.taken.isEmpty }) {
             let known = (listed.lost + plan.regions.flatMap(\.revokedKeys)).subjects
-            guard let report = try await backupReport(), report.problem == nil,
+            guard let report = await backupReport(), report.problem == nil,
                 report.lost.subjects.isSubset(of: known)
             else { throw failure }
         }
         let command = TimelineCommand.acceptRevert(backup: record.backup)
-        let outcome = try await node.member.stateHandle.proposeAndWait(Command(command))
+        let outcome = try await localCluster.handle.proposeAndWait(Command(command))
         guard outcome != .failed(.expired) else { throw failure }
         try outcome.throwIfRefused()
     }
 
-    private func backupReport(afterTaking taken: [Difference] = []) async throws -> NewerBackupReport? {
-        guard let backup = record.backup else { return nil }
-        return try await node.capability((any NewerBackupReporter).self).report(
-            on: backup, afterTaking: taken, node: node)
+    private func backupReport(afterTaking taken: [Difference] = []) async -> NewerBackupReport? {
+        guard let newer = record.backup else { return nil }
+        return await backup.report(on: newer, afterTaking: taken)
     }
 }
 

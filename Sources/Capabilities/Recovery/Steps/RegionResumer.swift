@@ -1,19 +1,35 @@
+internal import API
 internal import CommandLine
 internal import Crypto
 internal import Logging
-internal import RegionLinks
+package import NIOCore
+internal import Operator
+package import RegionLinks
 internal import Replicas
 internal import Standby
 internal import State
 
 /// Makes a restored cluster the successor, and resumes its regions. Every step is safe to repeat after an interruption.
-extension RegionHandler {
-    private static let resumePollInterval = Duration.milliseconds(100)
+package struct RegionResumer: Sendable {
     /// How long a command waits for a region from which nothing arrives. The leader keeps trying.
     private static let resumeStallTimeout = Duration.seconds(20)
     /// How long a restored node may take to finish its upgrade, and a region to dial it.
     private static let levelTimeout = Duration.seconds(6)
     private static let takeoverCheckTimeout = Duration.seconds(5)
+
+    let localCluster: LocalClusterContext
+    private let group: any EventLoopGroup
+
+    package init(_ localCluster: LocalClusterContext, group: any EventLoopGroup) {
+        self.localCluster = localCluster
+        self.group = group
+    }
+
+    init(on node: NodeContext) throws {
+        let listener = try node.services().state.component(RegionListener.self)
+        guard let localCluster = listener.context else { throw CommandFailure.notServingYet }
+        self.init(localCluster, group: listener.group)
+    }
 
     package func resumePlan(takingNewer: Bool = true) async throws -> ResumePlan {
         var plan = try await resumePlan(for: try await heldRegions(), takingNewer ? .takeNewer : .keepRestored)
@@ -36,15 +52,12 @@ extension RegionHandler {
         return try await execute(plan, takingNewer ? .takeNewer : .keepRestored)
     }
 
-    /// Resumes one region without a question. After a restore, it does so only if that loses nothing.
+    /// Resumes one region that a restore has paused, without a question, and only if that loses nothing.
     ///
-    /// - Returns: The plan that was executed; nil if no restore had paused the region.
+    /// - Returns: The plan that was executed; nil if no restore has paused the region.
     @discardableResult
     package func resume(region: String) async throws -> ResumePlan? {
-        guard try await heldRegions().contains(region) else {
-            try await setPaused(false, region)
-            return nil
-        }
+        guard try await heldRegions().contains(region) else { return nil }
         try requireAcceptedRevert()
         let plan = try await resumePlan(for: [region], .leaveOrphans)
         if let lost = plan.regions.first?.lost, let example = lost.first {
@@ -56,13 +69,13 @@ extension RegionHandler {
         return try await execute(plan, .leaveOrphans)
     }
 
-    /// Pauses a region, and withdraws an approval under which the leader would resume it.
-    func pause(region: String) async throws {
-        try await setPaused(true, region)
-        guard try localCluster.store.recovery.resumeHold(of: region)?.isApproved == true else { return }
+    /// Withdraws an approval under which the leader would resume a paused region.
+    ///
+    /// - Returns: Whether there was one.
+    package func withdrawApproval(of region: String) async throws -> Bool {
+        guard try localCluster.store.recovery.resumeHold(of: region)?.isApproved == true else { return false }
         try await propose(.hold(region: region, .awaitingOperator(problem: nil)))
-        // Pauses again, since the leader may have resumed the region between the two entries.
-        try await setPaused(true, region)
+        return true
     }
 
     /// Keeps the commands that show no plan from resuming a reverted cluster.
@@ -120,13 +133,15 @@ extension RegionHandler {
     /// Learns both feature levels first, since the stored ones are as old as the backup.
     private func compare(with region: String, _ policy: ResumeHold.Policy) async throws -> ComparisonResult {
         let store = localCluster.store
-        guard try await wait(for: Self.levelTimeout, until: { try store.level() >= .v0_11 }) else {
+        guard try await localCluster.wait(for: Self.levelTimeout, until: { try store.level() >= .v0_11 }) else {
             return .unsupported
         }
         if try !store.comparisons.canCompare(with: region), let remote = try store.replicas.region(region)?.region {
             let dialer = RegionDialer(localCluster: localCluster, region: remote, group: group)
             if remote.endpoints.isEmpty {
-                _ = try await wait(for: Self.levelTimeout) { try store.comparisons.canCompare(with: region) }
+                _ = try await localCluster.wait(for: Self.levelTimeout) {
+                    try store.comparisons.canCompare(with: region)
+                }
             } else if let greeting = try? await dialer.connect().greeting {
                 try await localCluster.updateLevel(greeting.level, ofRegion: region)
             } else if policy != .leaveOrphans {
@@ -155,7 +170,9 @@ extension RegionHandler {
     }
 
     private func approve(_ region: ResumePlan.PausedRegion, _ policy: ResumeHold.Policy) async throws {
-        guard try localCluster.store.level() >= .v0_11 else { return try await setPaused(false, region.region) }
+        guard try localCluster.store.level() >= .v0_11 else {
+            return try await localCluster.proposeAndWait(.setPaused(false, region: region.region)).throwIfRefused()
+        }
         // Nothing is taken from a region whose changes the operator has not seen.
         let isUnseen = region.state == .unreachable && policy == .takeNewer
         let hold = ResumeHold.approved(isUnseen ? .keepRestored : policy, losses: region.lost.digest)
@@ -174,7 +191,7 @@ extension RegionHandler {
         let store = localCluster.store
         let runtime = localCluster.runtime
         var recoveredCount = 0
-        while try await !wait(
+        while try await !localCluster.wait(
             for: Self.resumeStallTimeout, until: { try store.recovery.resumeHold(of: region)?.isApproved != true })
         {
             let count = try await runtime.runBlocking { try store.recovery.recoveredItemCount() }
@@ -186,25 +203,15 @@ extension RegionHandler {
     /// Gives resumed standbys the time to confirm that they have not taken over, for which rotations wait.
     func waitForTakeoverChecks(after plan: ResumePlan) async throws {
         let regions = plan.regions.map(\.region).filter { plan.heldRegions?.contains($0) != true }
-        _ = try await wait(for: Self.takeoverCheckTimeout) {
+        _ = try await localCluster.wait(for: Self.takeoverCheckTimeout) {
             try regions.map { try localCluster.store.standby.takeoverCheck(with: $0) }.allSatisfy {
                 $0.confirmedIndex >= $0.requestedIndex
             }
         }
     }
 
-    /// Returns false after the timeout.
-    func wait(for timeout: Duration, until condition: () throws -> Bool) async throws -> Bool {
-        let deadline = localCluster.runtime.now + timeout
-        while try !condition() {
-            guard localCluster.runtime.now < deadline else { return false }
-            try await localCluster.runtime.sleep(for: Self.resumePollInterval)
-            await localCluster.handle.waitUntilVisibleOrStalled()
-        }
-        return true
-    }
-
     private func propose(_ command: ResumeCommand) async throws {
-        try requireSuccess(try await localCluster.handle.proposeAndWait(Command(command)), "the region stays paused")
+        guard case .failed(let failure) = try await localCluster.handle.proposeAndWait(Command(command)) else { return }
+        throw CommandFailure("the region stays paused: \(failure)")
     }
 }

@@ -1,7 +1,7 @@
 internal import AuditRecords
+internal import Backups
 internal import CommandLine
 internal import Operator
-internal import RegionLinks
 internal import Replicas
 
 /// The request of `conclave operator resume` for the succession, regions and backups. The response body is a
@@ -25,11 +25,10 @@ struct ResumeRequest: AdminRequest {
             ["plan": plan, "keepRestored": takesNewer ? nil : "true"])
     }
 
-    func answer(on node: NodeContext, by handler: RegionHandler?) async throws -> AdminHandler.Response {
-        guard let handler else { throw CommandFailure.notServingYet }
-        let backups = try node.capability((any BackupResumer).self)
-        var result = try await handler.resumePlan(takingNewer: takesNewer)
-        let revert = try await RevertResumer(on: node, by: handler)
+    func answer(on node: NodeContext, with backup: BackupWitness) async throws -> AdminHandler.Response {
+        let regions = try RegionResumer(on: node)
+        var result = try await regions.resumePlan(takingNewer: takesNewer)
+        let revert = try await RevertResumer(regions.localCluster, backup: backup)
         try await revert?.extend(&result)
         if plan != nil {
             guard acceptsLoss == true || !result.needsConsentToLoss else {
@@ -37,26 +36,18 @@ struct ResumeRequest: AdminRequest {
                     "nothing was changed, because the plan loses changes; to go without them, pass --accept-data-loss"
                         + (acceptsLoss == nil ? " to the command of this node's release" : ""))
             }
-            result = try await handler.resume(result, takingNewer: takesNewer, approvedID: plan)
+            result = try await regions.resume(result, takingNewer: takesNewer, approvedID: plan)
             if result.failure == nil { try await revert?.accept(result) }
         }
         result.plan = result.id
         if confirmsClockJump != true { result.clockJump = nil }
-        result.backupSchedule = try backups.droppedSchedule(on: node)
-        if result.backupSchedule != nil { result.backupProblem = backups.snapshotStoreProblem }
+        result.backupSchedule = try backup.droppedSchedule()
+        if result.backupSchedule != nil { result.backupProblem = backup.storeProblem }
         if plan != nil {
             try await result.clockJump?.confirm(on: node)
-            try await backups.resumeSchedule(on: node)
-            try await handler.waitForTakeoverChecks(after: result)
+            try await backup.resumeSchedule()
+            try await regions.waitForTakeoverChecks(after: result)
         }
         return AdminHandler.Response(json: result)
-    }
-}
-
-extension ReplicasCapability: SuccessionDeclarer {
-    package func declareSuccession() async throws {
-        guard let handler = listener.handler else { throw CommandFailure.notServingYet }
-        try handler.requireAcceptedRevert()
-        try await handler.declareSuccession()
     }
 }

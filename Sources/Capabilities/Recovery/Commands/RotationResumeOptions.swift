@@ -1,10 +1,11 @@
 internal import ArgumentParser
 internal import CommandLine
-package import Operator
+internal import Operator
+internal import Rotation
 internal import State
 
 /// The options with which `conclave rotation resume` and `conclave operator resume` resume rotations.
-package struct RotationResumeOptions: ParsableArguments {
+struct RotationResumeOptions: ParsableArguments {
     /// How long to wait for login checks while no runner works on them.
     private static let idleTimeout = Swift.Duration.seconds(20)
 
@@ -17,10 +18,8 @@ package struct RotationResumeOptions: ParsableArguments {
     @Flag(help: "Resume with this region's functions, even if they differ from the former primary's.")
     var useOwnFunctions = false
 
-    package init() {}
-
     /// Resumes rotations, and waits for the login checks. Prints the results if the format is text.
-    package func resume(on node: LocalNodeOptions) async throws -> RotationResumeReport {
+    func resume(on node: LocalNodeOptions) async throws -> RotationResumeReport {
         // A node of release 0.9.0 answers without a body.
         let json = try node.sendRequest(
             RotationRequest.resumeRotations(
@@ -56,7 +55,7 @@ package struct RotationResumeOptions: ParsableArguments {
     }
 
     /// Prints the warnings, and fails if there are any and `--strict` was given.
-    package func warn(_ messages: [String]) throws {
+    func warn(_ messages: [String]) throws {
         for message in messages { FileHandles.printToStandardError("Warning: \(message).") }
         if strict, !messages.isEmpty { throw ExitCode.failure }
     }
@@ -119,7 +118,7 @@ package struct RotationResumeOptions: ParsableArguments {
 }
 
 /// The output of `conclave rotation resume --format json`.
-package struct RotationResumeReport: Encodable {
+struct RotationResumeReport: Encodable {
     private enum CodingKeys: CodingKey {
         case done, overdue, deletedAt, loginProblems, takenOverCount, functions, dormant, awaitedRegions, skippedRegions
     }
@@ -135,7 +134,7 @@ package struct RotationResumeReport: Encodable {
     var skippedRegions: [String]?
     var canCheckLogins = true
 
-    package var warnings: [String] {
+    var warnings: [String] {
         var warnings: [String] = []
         if let regions = awaitedRegions?.joined(separator: ", ") {
             warnings.append(

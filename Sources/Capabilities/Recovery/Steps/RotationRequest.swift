@@ -1,43 +1,12 @@
 internal import API
-internal import ArgumentParser
 internal import AuditRecords
 internal import CommandLine
 internal import Encodings
 internal import Node
 internal import Operator
 internal import Processes
+internal import Rotation
 internal import State
-
-extension RotationCommands {
-    /// Resumes rotations for all accounts at once, which is why it is an operator command and not an API call.
-    struct Resume: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "resume",
-            abstract: "Rotate secrets again after a restore or a promotion.",
-            discussion: """
-                A restored cluster begins with its rotations paused, because they would change the passwords that the original cluster serves. Run \
-                this on the machine of any node, when the restored cluster has taken the place of the original for good. That makes it the successor, \
-                as 'conclave operator resume' does, which also resumes regions and backups. Secrets, parameters and KMS keys that are overdue for deletion are listed, and get seven more days.
-
-                After 'conclave region promote', this activates the copies of the lost region's functions and starts its rotations here.
-
-                Runners then check the login of each rotated database secret, and its rotation waits until the login works. The checks continue \
-                if you interrupt the command. Run it again to repeat those that have not succeeded.
-
-                Example:
-                  conclave rotation resume --data-dir /var/lib/conclave
-                """)
-
-        @OptionGroup var options: RotationResumeOptions
-        @OptionGroup var node: LocalNodeOptions
-
-        func run() async throws {
-            let report = try await options.resume(on: node)
-            if node.format == .json { FileHandles.print(JSONText.line(report)) }
-            try options.warn(report.warnings)
-        }
-    }
-}
 
 /// The requests that `conclave rotation resume` sends to a running node.
 enum RotationRequest: AdminRequest {
@@ -70,12 +39,12 @@ enum RotationRequest: AdminRequest {
             ["withoutStandby": withoutStandby?.description, "useOwnFunctions": useOwnFunctions?.description])
     }
 
-    func answer(on node: NodeContext, gate: (any RotationGate)?) async throws -> AdminHandler.Response {
+    func answer(on node: NodeContext) async throws -> AdminHandler.Response {
         let store = node.store
         switch self {
         case .resumeRotations(let withoutStandby, let useOwnFunctions):
             return try await resume(
-                on: node, gate: gate, withoutStandby: withoutStandby == true, useOwnFunctions: useOwnFunctions == true)
+                on: node, withoutStandby: withoutStandby == true, useOwnFunctions: useOwnFunctions == true)
         case .loginCheckProgress:
             return AdminHandler.Response(json: try await runBlocking { try store.rotations.loginCheckProgress() })
         case .loginProblems:
@@ -101,11 +70,12 @@ enum RotationRequest: AdminRequest {
         return secrets.count
     }
 
-    private func resume(on node: NodeContext, gate: (any RotationGate)?, withoutStandby: Bool, useOwnFunctions: Bool)
+    private func resume(on node: NodeContext, withoutStandby: Bool, useOwnFunctions: Bool)
         async throws -> AdminHandler.Response
     {
         let store = node.store
         let member = node.member
+        let gate = try node.services().state.rotationGate
         try await member.catchUp()
         if try store.level() < .v0_10, let hold = try store.deletionHold(at: member.stateHandle.now),
             try !store.deletions(heldBy: hold, limit: 1).isEmpty
@@ -114,7 +84,9 @@ enum RotationRequest: AdminRequest {
                 "what is overdue would be deleted at once, because the upgrade is not finished; finish it first")
         }
         if try !store.permissions().rotate.isAllowed {
-            try await node.capability((any SuccessionDeclarer).self).declareSuccession()
+            let regions = try RegionResumer(on: node)
+            try regions.requireAcceptedRevert()
+            try await regions.declareSuccession()
         }
         let unconfirmedRegions = try await gate?.waitForConfirmations() ?? []
         if withoutStandby { try await gate?.open() }
@@ -122,7 +94,7 @@ enum RotationRequest: AdminRequest {
         var loginCheckCount = try await requestLoginChecks(on: node)
         let report = try await member.stateHandle.resumeDormantRotations(prefersOwnFunctions: useOwnFunctions)
         loginCheckCount? += report?.resumedCount ?? 0
-        let outcome = try await member.proposeAndWait(.function(.resumeAllRotations))
+        let outcome = try await member.proposeAndWait(Command(FunctionCommand.resumeAllRotations))
         guard outcome == .done else { return AdminHandler.Response(error: "rotations cannot be resumed: \(outcome)") }
         try await member.catchUp()
         let hold = try store.deletionHold(at: member.stateHandle.now)

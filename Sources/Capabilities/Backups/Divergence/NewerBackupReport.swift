@@ -1,5 +1,4 @@
-package import Operator
-package import State
+package import Replicas
 
 /// What a reverted cluster lacks of the backup series that it had written before.
 package struct NewerBackupReport: Codable, Equatable, Sendable {
@@ -15,7 +14,9 @@ package struct NewerBackupReport: Codable, Equatable, Sendable {
     /// The time of the series' last write, if it has grown since the revert was found. Another cluster has made it.
     package var laterWriteAt: String?
 
-    package init(
+    package var losesChanges: Bool { problem != nil || !lost.isEmpty }
+
+    init(
         series: String, restoreCommand: String, lost: [Difference] = [], changedHere: [Difference] = [],
         problem: String? = nil
     ) {
@@ -25,17 +26,4 @@ package struct NewerBackupReport: Codable, Equatable, Sendable {
         self.changedHere = changedHere
         self.problem = problem
     }
-}
-
-/// The capability that can read a backup. Find it with `NodeContext.capability(_:)`.
-package protocol NewerBackupReporter {
-    /// Whether a reverted cluster has a backup in which its leader has not yet looked for newer files.
-    func hasUnexaminedBackup(on node: NodeContext) throws -> Bool
-
-    /// Returns the series that has another writer's files, until the operator has dismissed that finding.
-    func foreignSeries(on node: NodeContext) throws -> String?
-
-    /// - Parameter taken: The changes that the cluster is about to take from regions.
-    func report(on backup: RevertRecord.NewerBackup, afterTaking taken: [Difference], node: NodeContext) async throws
-        -> NewerBackupReport
 }

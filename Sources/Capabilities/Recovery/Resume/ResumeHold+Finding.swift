@@ -1,9 +1,10 @@
-internal import Operator
-internal import Replicas
+package import Operator
+package import Replicas
+internal import State
 
 extension ResumeHold {
     /// Keeps the code of an ordinary pause, so that alerts on it also fire after a restore.
-    func finding(for region: String) -> Finding {
+    package func finding(for region: String) -> Finding {
         let cause =
             switch self {
             case .awaitingOperator(let problem): problem ?? "It may have changes that this cluster lacks."
@@ -14,6 +15,6 @@ extension ResumeHold {
             text: "The region has got no changes since a restore or recovery paused it, and grows stale. " + cause,
             advice: isApproved
                 ? "Bring back the region's nodes or the network. If it runs release 0.10.0, then repeat the resume."
-                : "conclave operator resume --data-dir DIRECTORY")
+                : ClusterPermissions.Hold.regionAwaitsResume.advice())
     }
 }

@@ -1,7 +1,6 @@
 internal import ArgumentParser
 internal import CommandLine
 internal import Operator
-internal import Rotation
 
 /// `conclave operator resume`. Resumes regions before rotations, since a standby may have the only working password.
 struct OperatorResume: AsyncParsableCommand {

@@ -1,0 +1,101 @@
+package import ArgumentParser
+internal import ClusterIdentity
+internal import CommandLine
+internal import Crypto
+internal import Keyring
+internal import Logging
+internal import Node
+package import Operator
+internal import Seals
+internal import State
+internal import Telemetry
+
+internal import struct Raft.Membership
+internal import struct Raft.NodeID
+
+/// `conclave cluster recover`: recovers a cluster that has permanently lost its quorum. It never prompts, since the
+/// operator must compare the plans of all survivors first.
+package struct ClusterRecover<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
+    package static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "recover",
+            abstract:
+                "After the loss of a majority: show a surviving node's log position, and make that node the only member.",
+            discussion: """
+                For a node that is stopped. Run it with --dry-run on every survivor first: the one with the highest term, \
+                and in that term the highest index, knows most. On that one, and on no other, run it with \
+                --accept-data-loss instead. Writes that only other nodes had are lost. Then start it, and let new nodes \
+                join with empty data directories. Delete the data of all other old nodes. If more than half of them were \
+                started again, they would form the old cluster again, beside the new one, and take writes.
+
+                Example:
+                  conclave cluster recover --dry-run --data-dir /var/lib/conclave
+                """)
+    }
+
+    @Option(help: "Directory of the survivor, which is stopped. (or CONCLAVE_DATA_DIR; default: the package's)")
+    var dataDir: String?
+    @OptionGroup var seal: SealOptions
+    @OptionGroup var confirmation: Confirmation<DataLossConsent>
+    @Option(help: "Output: text or json.")
+    var format = OutputFormat.text
+
+    package init() {}
+
+    package var readsOperatorFiles: Bool { seal.namesFiles }
+    package var nodeDirectory: DataDirectory? { get throws { try DataDirectory(flag: dataDir) } }
+
+    package func run() async throws {
+        let directory = try DataDirectory(flag: dataDir)
+        let sealPath = try directory.sealKeyFile(flag: seal.sealKeyFile)
+        try directory.lock()
+        let keyring = try await seal.keyring(of: directory)
+        let identity = try NodeIdentity.read(from: directory.identityFile, keyring: keyring)
+        let store: StateStore
+        do {
+            if let damageRecord = DamageRecord(in: directory), damageRecord.repair == nil {
+                throw StateDamage(cause: damageRecord.cause)
+            }
+            store = try directory.openStore(keyring: keyring, region: try directory.region(), schema: Main.schema)
+        } catch let damage as StateDamage {
+            throw CommandFailure(
+                "\(damage); recover another node, or use 'conclave operator snapshot restore --salvage'")
+        }
+        let data = try NodeData(directory: directory, store: store, node: identity.node, reserveFreeByteCount: 0)
+        guard let ownRecord = try data.store.node(identity.node) else {
+            throw CommandFailure(
+                "node \(identity.node) never caught up with its cluster; recover another one, or restore a snapshot")
+        }
+        guard ownRecord.state == .active else {
+            throw CommandFailure("node \(identity.node) was removed from the cluster; recover another one")
+        }
+        let refounding = Refounding(data)
+        let survey = try refounding.survey()
+        let otherVoters = try data.store.nodes().filter { $0.id != identity.node && survey.membership.isVoter($0.id) }
+        // Running peers would refuse a certificate that is not valid now, and so seem lost.
+        var shownIdentity = identity
+        if let record = try data.store.clusterRecord(), case let now = WallClock.seconds,
+            try !Certificate(pem: identity.certificatePEM).isValid(at: now)
+        {
+            shownIdentity.certificatePEM = try ClusterAuthority(record, keyring: data.store.keyring)
+                .extendedCertificate(of: identity, now: now).pem
+        }
+        let reachableNodes = try await PeerProbe.answering(
+            among: otherVoters, identity: shownIdentity, version: Release.version, logger: .quiet)
+        let plan = RecoveryPlan(identity.node, survey, reachableNodes: reachableNodes)
+        let acceptsLoss = confirmation.isConfirmed
+        if let reason = plan.blockedReason, acceptsLoss { throw CommandFailure(reason) }
+        if acceptsLoss { try await refounding.takeOver(at: WallClock.now) }
+        let startCommand = directory.startCommand(
+            sealKeyFile: sealPath, api: ownRecord.apiAddress, peers: ownRecord.peerAddress)
+        FileHandles.print(
+            format == .json
+                ? JSONText.line(plan.report(isRecovered: acceptsLoss))
+                : plan.text(isRecovered: acceptsLoss, startCommand: startCommand))
+        if plan.blockedReason == nil {
+            confirmation.warnIfImplicitPreview()
+        } else if !confirmation.isDryRun {
+            FileHandles.printToStandardError("Warning: nothing was changed, and this node cannot be recovered now.")
+        }
+    }
+}

@@ -1,0 +1,108 @@
+internal import Backups
+internal import ByteCodec
+package import Crypto
+internal import RecoveryRules
+package import Replicas
+internal import State
+
+/// What `conclave operator resume` would do, or has done.
+package struct ResumePlan: Codable, Sendable {
+    /// A region that a restore has paused. See `ResumeChanges` for the lists.
+    package struct PausedRegion: Codable, Sendable {
+        package enum State: String, Codable, Sendable {
+            case compared, unreachable
+            /// One of the two regions runs a release that cannot compare.
+            case olderRelease = "older_release"
+        }
+
+        package var region: String
+        package var state: State
+        package var taken: [Difference] = []
+        package var lost: [Difference] = []
+        package var notes: [Difference] = []
+        /// Why the region awaits another decision after the plan was carried out.
+        package var problem: String?
+    }
+
+    /// The ``id`` as the node computed it. The command cannot, since the JSON of a difference omits some of its fields.
+    var plan = ""
+    /// Whether the cluster is yet to become the successor.
+    package var isCopy: Bool
+    /// The region that has refused an earlier succession, or reported a successor.
+    var rejectedBy: String?
+    package var regions: [PausedRegion]
+    /// The options of the backup schedule that the restore has dropped.
+    var backupSchedule: String?
+    /// Why this node cannot follow that schedule.
+    var backupProblem: String?
+    var resumesRotations: Bool
+    /// This and the next four are nil unless the cluster has a `RevertRecord`.
+    var isReverted: Bool?
+    /// Without the changes that a region supplies.
+    var newerBackup: NewerBackupReport?
+    /// Whether a standby follows KMS keys whose lost changes nothing can list.
+    var hasUncomparedKeys: Bool?
+    /// Whether the backup may be newer, but has not been read since the revert.
+    var hasUncomparedBackup: Bool?
+    /// A backup series that has another writer's files, and is not compared.
+    var foreignSeries: String?
+    /// See `RevertRecord.isContested`.
+    var isContested: Bool?
+    var clockJump: ClockJumpPlan?
+    /// The regions that are still paused after the plan was carried out; nil before.
+    package var heldRegions: [String]?
+
+    var hasChanges: Bool { resumesCluster || clockJump != nil }
+    private var resumesCluster: Bool { isCopy || !regions.isEmpty || backupSchedule != nil || resumesRotations }
+
+    /// Whether `--yes` is not enough.
+    var needsConsentToLoss: Bool {
+        RecoveryFacts(
+            isReverted == true ? .restart : .restore, .resuming, backup: backupEvidence, regions: regionEvidence
+        ).nextStep == .requireConsent
+    }
+
+    private var backupEvidence: RecoveryFacts.Evidence {
+        if foreignSeries != nil { return .rival }
+        if newerBackup?.losesChanges == true { return .newer }
+        return hasUncomparedBackup == true ? .unavailable : .nothingNewer
+    }
+
+    /// Leaves out the changes that the resume takes.
+    private var regionEvidence: RecoveryFacts.Evidence {
+        if isContested == true { return .rival }
+        if regions.contains(where: { !$0.lost.isEmpty }) { return .newer }
+        return hasUncomparedKeys == true || regions.contains { $0.state != .compared } ? .unavailable : .nothingNewer
+    }
+
+    /// What the operator vouches for.
+    var condition: String {
+        guard resumesCluster else { return "If the clocks are right" }
+        return "If the original is gone for good" + (clockJump == nil ? "" : " and the clocks are right")
+    }
+
+    /// Covers all that the plan takes and loses.
+    package var id: String {
+        var bytes = clockJump?.fingerprint ?? []
+        for region in regions where !(region.taken + region.lost).isEmpty || region.state == .olderRelease {
+            bytes.write(region.region)
+            bytes.write(region.taken.digest)
+            bytes.write(region.lost.digest)
+        }
+        if let isReverted {
+            bytes.write(isReverted)
+            // Consent to a plan that loses nothing must not cover a region or backup that has since stopped answering.
+            bytes.write(needsConsentToLoss)
+        }
+        if let newerBackup {
+            bytes.write(newerBackup.lost.digest)
+            bytes.write(newerBackup.problem == nil)
+        }
+        return SHA256.hash(bytes.span.bytes).planID
+    }
+}
+
+extension Digest {
+    /// The short form in which operators see the digest of a plan.
+    package var planID: String { String(hex.prefix(16)) }
+}
