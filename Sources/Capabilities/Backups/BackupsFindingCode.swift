@@ -27,8 +27,9 @@ enum BackupsFindingCode: String, FindingCode {
                     """,
                 fix: """
                     Give every node the same `snapshot-directory` or `snapshot-url` and restart it, then run `conclave \
-                    operator snapshot schedule --every 6h`. With the Helm chart, only set its `backups` values. On a \
-                    restored copy that needs no backup, run the command with `--disable`.
+                    operator snapshot schedule --every 6h`. With the Helm chart, only set its `backups` values. After a \
+                    restore, `conclave operator resume` brings the schedule back. On a copy that needs no backup, run \
+                    `snapshot schedule --disable`.
                     """)
         case .backupLagging:
             FindingEntry(

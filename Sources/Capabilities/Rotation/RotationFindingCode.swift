@@ -147,7 +147,7 @@ package enum RotationFindingCode: String, FindingCode {
                 meaning: """
                     The cluster was restored or reverted. It reports no finding on single rotations meanwhile.
                     """,
-                fix: "Run `conclave rotation resume`, once the original is gone for good.")
+                fix: "In a rehearsal, nothing. If the original is gone for good, run `conclave operator resume`.")
         case .deletionsOverdue:
             FindingEntry(
                 .warning, fixTouches: .production, concernsStandby: false,

@@ -83,7 +83,7 @@ package struct CommandIntent: Encodable, Sendable {
             [
                 "secret rotate": "Finish an unfinished rotation, or else start a new one, and wait.",
                 "rotation retry": "Retry a failed rotation, but never start a new one.",
-                "rotation resume": "Let all rotations run again after a restore or a promotion.",
+                "rotation resume": "Let all rotations run again after a promotion.",
             ]),
         Self(
             "admit people", keywords: "admit invite grant",

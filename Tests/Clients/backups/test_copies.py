@@ -5,17 +5,19 @@ invalidates in an old snapshot.
 from __future__ import annotations
 
 import json
+import re
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
 
+from harness.network import free_ports
 from harness.program import read_status
 from support import audit
 from support.cluster import Cluster
 from support.copies import OldSnapshot, command_output, is_accepted, replace_seal, run
-from support.findings import wait_for_finding, wait_for_no_finding
+from support.findings import findings_with_code, wait_for_finding, wait_for_no_finding
 from support.functions import STEPS, Invocation, command, raw_call, receive, register, rotation
 from support.identities import client_with_credentials, document
 from support.identity_provider import IdentityProvider
@@ -238,6 +240,50 @@ def test_the_session_key_stays_until_the_upgrade_is_finished(make_node, last_rel
 # -- rotations
 
 
+def test_every_message_of_a_copy_gives_the_same_advice(make_node, save, tmp_path):
+    options = ["--short-schedules", "true", "--snapshot-directory", str(tmp_path / "backup")]
+    (tmp_path / "backup").mkdir()
+    original = make_node(options=options).start()
+    original.client().create_secret(Name="rotated", SecretString=new_value())
+    original.client().rotate_secret(SecretId="rotated", RotationLambdaARN=register(original))
+    command_output(original, "operator", "snapshot", "schedule", "--every", "6h")
+    command_output(original, "notify", "add", "ops", "--kind", "webhook", "--url-file", write_url(tmp_path))
+    snapshot = save(original)
+    copy = snapshot.restore(None, "--log-level", "info").start()
+
+    def pause_in_log() -> list[str]:
+        return [line for line in copy.log.read_text().splitlines() if "rotations are paused" in line]
+
+    wait_for(lambda: findings_with_code(copy, "backup-unscheduled") and pause_in_log(), START_SECONDS, "the findings")
+    report = run(copy, "status").stdout
+    messages = {
+        "status": report,
+        "log": pause_in_log()[0],
+        "TestRotation": json.loads(raw_call(copy, "TestRotation", SecretId="rotated").body)["Message"],
+        "console": rotation(copy, "rotated")["ClusterPauseNotice"],
+        "rotation list": command(copy, "rotation", "list").stdout,
+        "rotation show": command(copy, "rotation", "show", "rotated").stdout,
+        "notify list": run(copy, "notify", "list").stderr,
+        "notify test": run(copy, "notify", "test", "ops").stderr,
+    }
+    advice = "In a rehearsal, nothing. If the original is gone for good: conclave operator resume"
+    assert {name: text.count(advice) for name, text in messages.items()} == dict.fromkeys(messages, 1)
+    for text in (*messages.values(), snapshot.restore_output, command_output(copy, "cluster", "status")):
+        assert not re.search(r"rotation resume|snapshot schedule --every|DIRECTORY", text), text
+    block = (
+        r"warning cluster-is-copy: .*\nwarning backup-unscheduled: .*\nwarning rotation-paused: .*\n    This cluster"
+    )
+    assert re.search(block, report), report
+
+
+def write_url(folder: Path) -> Path:
+    """Returns a file with the URL of a receiver that does not run."""
+    file = folder / "url"
+    file.write_text(f"https://127.0.0.1:{free_ports(1)[0]}/hook")
+    file.chmod(0o600)
+    return file
+
+
 @LONG
 def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save, release):
     original = make_node(binary=release, options=["--short-schedules", "true"]).start()
@@ -257,8 +303,8 @@ def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save
     copy = snapshot.restore(None, "--ops-listen", "127.0.0.1:0").start()
     restored = rotation(copy, "scheduled")
 
-    assert "conclave rotation resume --data-dir" in snapshot.restore_output
-    wait_for(lambda: "conclave rotation resume" in copy.log.read_text(), START_SECONDS, "the leader to say so")
+    assert "conclave operator resume --data-dir" in snapshot.restore_output
+    wait_for(lambda: "conclave operator resume" in copy.log.read_text(), START_SECONDS, "the leader to say so")
     # Wait until the original starts its next rotation. By then the copy's leader has also checked the schedule.
     wait_for(
         lambda: rotation(original, "scheduled")["State"] == "waiting",
@@ -271,13 +317,13 @@ def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save
     assert not receive(copy, functions["waiting"]) and not receive(copy, functions["claimed"], receipt=receipt)
     with refusal("ResourceConflictException", status=409):
         copy.client(service="lambda").invoke(FunctionName=functions["waiting"], InvocationType="Event")
-    assert b"conclave rotation resume" in raw_call(copy, "TestRotation", SecretId="scheduled").body
+    assert b"conclave operator resume" in raw_call(copy, "TestRotation", SecretId="scheduled").body
     for result in (
         command(copy, "rotation", "list"),
         command(copy, "rotation", "show", "waiting"),
-        run(copy, "cluster", "status"),
     ):
-        assert result.returncode == 0 and "conclave rotation resume" in result.stdout
+        assert result.returncode == 0 and "conclave operator resume" in result.stdout
+    assert "Rotations are paused" in command_output(copy, "cluster", "status")
     assert (
         json.loads(raw_call(copy, "SearchSecrets", Names=["scheduled"]).body)["SecretList"][0]["ClusterPaused"] is True
     )

@@ -258,7 +258,7 @@ def test_restored_copy_sends_nothing_until_it_is_resumed(own_node, receiver, tmp
     # Each of these takes a round of checks. Together they last longer than a message is held back.
     for number in range(4):
         wait_for_finding(own_node, "secret-expired", create_expiring(own_node, f"old-{number}", -1), confidential=True)
-    assert "rotation resume" in refusal(conclave("notify", "test", "ops", "--data-dir", own_node.data))
+    assert "operator resume" in refusal(conclave("notify", "test", "ops", "--data-dir", own_node.data))
     assert notify(own_node, "list")["paused"] and receiver.posts == []
     run(own_node, "rotation", "resume")
     receiver.wait_for_event("finding.began", "secret-expired")

@@ -173,12 +173,10 @@ extension SnapshotCommands {
                     ? "   Then open it with: conclave operator open --shares \(target)" : nil,
                 "2. If the original is gone for good, resume this cluster"
                     + (restored.scheduleCommand == nil ? "" : " and its backups")
-                    + " before clients write: conclave operator resume \(target)",
+                    + " before clients write: \(ClusterPermissions.Hold.copy.command()) \(target)",
                 "",
-                "In a rehearsal, stop after step 1: the other commands change the original's passwords and backup.",
-                "After a real loss, if step 2 must wait:",
-                "Nothing rotates until you run: conclave rotation resume \(target)",
-                restored.scheduleCommand.map { "Nothing is backed up until you run: \($0) \(target)" },
+                "In a rehearsal, stop after step 1: step 2 changes the original's passwords and backup.",
+                restored.scheduleCommand == nil ? nil : "Nothing is backed up until step 2.",
             ]
             return lines.compactMap { $0.map { directory.fillingIn($0) + "\n" } }.joined()
         }

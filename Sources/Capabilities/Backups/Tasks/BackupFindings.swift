@@ -14,7 +14,10 @@ extension BackupRecord {
     ///
     /// - Parameter hasSnapshotStore: Whether this node has the setting `snapshot-directory` or `snapshot-url`.
     /// - Parameter lostSchedule: The schedule that a restore has dropped.
-    func findings(at now: Timestamp, hasSnapshotStore: Bool, lostSchedule: BackupSchedule? = nil) -> [Finding] {
+    /// - Parameter isResumeUnfinished: Whether the resume that brings that schedule back is still to be run.
+    func findings(
+        at now: Timestamp, hasSnapshotStore: Bool, lostSchedule: BackupSchedule? = nil, isResumeUnfinished: Bool = false
+    ) -> [Finding] {
         let setupAdvice = hasSnapshotStore ? "" : SharedSnapshots.directoryAdvice
         if schedule == nil, let lostSchedule {
             return [
@@ -23,7 +26,9 @@ extension BackupRecord {
                     text:
                         "The restore has dropped the backup schedule, so nothing is saved. On a copy that needs none, "
                         + "confirm that with 'snapshot schedule --disable'.",
-                    advice: setupAdvice + lostSchedule.command + " --data-dir DIRECTORY")
+                    advice: isResumeUnfinished
+                        ? ClusterPermissions.Hold.resumeUnfinished.advice()
+                        : setupAdvice + lostSchedule.command + " --data-dir DIRECTORY")
             ]
         }
         guard let schedule, let scheduledAt else {

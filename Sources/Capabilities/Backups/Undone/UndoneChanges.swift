@@ -46,7 +46,7 @@ struct UndoneChanges: Encodable {
                     + "decrypted here."),
             rotations.text(
                 title: "Secrets whose password a rotation changed",
-                action: "Expect the restored passwords to be refused; 'conclave rotation resume' checks the logins. "
+                action: "Expect the restored passwords to be refused; 'conclave operator resume' checks the logins. "
                     + "Set them in the databases again, or take the newer ones from the backup."),
             settings.text(title: "Settings that are reverted", action: "Repeat each change that you still want."),
             deletions.text(title: "Deleted secrets and parameters that are back", action: "Delete them again."),

@@ -51,7 +51,8 @@ enum NotifyRequest: AdminRequest {
         let paused: Bool
     }
 
-    static let pausedMessage = "this restored cluster sends no notifications until you run 'conclave rotation resume'"
+    /// Responses do not name the hold, but all that block notifications have a copy's advice.
+    static let pausedMessage = "this restored cluster sends no notifications. \(ClusterPermissions.Hold.copy.fixText())"
 
     static var jsonWrapperKey: String? { "notify" }
     var timeoutSeconds: Int { 60 }

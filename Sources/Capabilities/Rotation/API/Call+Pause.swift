@@ -7,10 +7,6 @@ extension Call {
     /// - Throws: The error built by `makeError`, unless the cluster may rotate.
     func refuseWhilePaused(_ makeError: (String) -> APIError) throws(APIError) {
         guard let hold = try store.runQuery({ try $0.permissions() }).rotate.hold else { return }
-        throw makeError(
-            hold == .reverted || hold == .superseded
-                ? "No function runs, because \(hold). The operator finds the fix in 'conclave status'."
-                : "This cluster was restored from a snapshot, and runs no function until its operator runs 'conclave rotation resume'."
-        )
+        throw makeError(hold.message("No function runs"))
     }
 }

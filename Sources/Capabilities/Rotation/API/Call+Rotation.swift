@@ -55,7 +55,7 @@ extension Call {
         if secret.rotation?.isDormant == true, requestedARN?.isEmpty != false {
             throw APIError(
                 .invalidRequest,
-                "The rotation is dormant since a promotion. Name a function of this region, or have the operator run 'conclave rotation resume'."
+                "The rotation is dormant since a promotion. Name a function of this region, or have the operator run '\(ClusterPermissions.Hold.rotationDormant.command())'."
             )
         }
         guard let text = requestedARN?.isEmpty == false ? requestedARN : secret.rotation?.settings?.function else {

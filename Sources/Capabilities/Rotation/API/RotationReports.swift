@@ -121,7 +121,10 @@ struct RotationStatus: OutputStructure {
         let rotation = report.rotation
         SecretOutput(arn).write(to: &json)
         json.member("State", report.state.rawValue)
-        if report.isClusterPaused { json.member("ClusterPaused", true) }
+        if let hold = report.clusterHold {
+            json.member("ClusterPaused", true)
+            json.member("ClusterPauseNotice", hold.message("Rotations, functions and scheduled deletions wait"))
+        }
         if let awaitedStandby { json.member("AwaitedStandby", awaitedStandby) }
         if isSwitchingOver { json.member("SwitchingOver", true) }
         login.write(to: &json)

@@ -2,6 +2,7 @@ internal import AWSClient
 internal import CommandLine
 internal import JSON
 internal import RotationClient
+internal import State
 
 /// The status of a secret's rotation, as `conclave rotation` prints it.
 struct RotationView: Encodable {
@@ -57,6 +58,8 @@ struct RotationView: Encodable {
     let events: [Event]
     /// Nil unless all rotations are paused after a restore.
     let clusterPaused: Bool?
+    /// Why they are paused, and the fix. Nodes before release 0.13.0 do not tell.
+    let clusterPauseNotice: String?
     /// Nil unless a check is pending or running alongside a failed rotation.
     let checking: Bool?
     /// `refused` or `unchecked`; nil unless a restore or a promotion has put the login in doubt.
@@ -88,6 +91,7 @@ struct RotationView: Encodable {
         step = json["Step"]?.text
         runner = json["Runner"]?.text
         clusterPaused = json["ClusterPaused"] == nil ? nil : true
+        clusterPauseNotice = json["ClusterPauseNotice"]?.text
         checking = json["Checking"] == nil ? nil : true
         dormant = json["Dormant"] == nil ? nil : true
         awaitedStandby = json["AwaitedStandby"]?.text
@@ -124,7 +128,8 @@ struct RotationView: Encodable {
         case .running: "running: \(step), on the runner '\(runner ?? "")'"
         case .failing: "failing: try \(failures) ended at \(step)"
         case .paused: "paused: rotation was switched off at \(step); RotateSecret resumes it"
-        case .off where dormant != nil: "off, dormant since a promotion: 'conclave rotation resume' starts it"
+        case .off where dormant != nil:
+            "off, dormant since a promotion: '\(ClusterPermissions.Hold.rotationDormant.command())' starts it"
         case .replica where dormant != nil: "replica: its rotation is dormant in the region of its primary"
         case .replica: "replica: it is rotated in the region of its primary"
         default: state.rawValue
@@ -134,7 +139,7 @@ struct RotationView: Encodable {
     private var holdReason: String? {
         guard let awaitedStandby else { return switchingOver == nil ? nil : "until the switch-over ends" }
         return "until the standby region \(awaitedStandby) confirms that it has not taken over; "
-            + "restore the link, or run 'conclave rotation resume --without-standby'"
+            + "restore the link, or run '\(ClusterPermissions.Hold.standbyUnconfirmed.command())'"
     }
 
     private var stateWithNotes: String {
@@ -145,7 +150,9 @@ struct RotationView: Encodable {
         return words.compactMap { $0 }.joined(separator: ", ")
     }
 
-    private var pauseNotice: String { clusterPaused == nil ? "" : "\n\(RotationCapability.pauseNotice)\n" }
+    private var pauseNotice: String {
+        clusterPaused == nil ? "" : "\n\(clusterPauseNotice?.asOneLine ?? RotationCapability.pauseNotice)\n"
+    }
 
     private var lockoutDescription: String? {
         guard lockedOut != nil else { return nil }

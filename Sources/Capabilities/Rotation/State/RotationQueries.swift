@@ -8,9 +8,10 @@ package struct RotationReport: Sendable {
     package let record: SecretRecord
     package let rotation: SecretRotation
     package let invocation: Invocation?
-    /// Whether all rotations are paused because the cluster was restored from a snapshot and the operator has not
-    /// resumed them.
-    package let isClusterPaused: Bool
+    /// Why all rotations of the cluster are paused, as after a restore; nil if they are not.
+    let clusterHold: ClusterPermissions.Hold?
+
+    package var isClusterPaused: Bool { clusterHold != nil }
 }
 
 /// Counts of the rotations that need an operator's attention.
@@ -38,7 +39,7 @@ package struct RotationQueries: Sendable {
             }
             return RotationReport(
                 record: record, rotation: rotation, invocation: currentInvocation,
-                isClusterPaused: try !store.workPermissions(in: txn).rotate.isAllowed)
+                clusterHold: try store.workPermissions(in: txn).rotate.hold)
         }
     }
 

@@ -41,8 +41,8 @@ final class RotationFindings: Sendable {
         -> [Finding]
     {
         // While the cluster is paused no rotation can proceed, so findings about single rotations are irrelevant.
-        guard try store.permissions().rotate.isAllowed else {
-            return try [pausedFinding()] + awaitedStandbyFindings(hold)
+        if let clusterHold = try store.permissions().rotate.hold {
+            return try [pausedFinding(clusterHold)] + awaitedStandbyFindings(hold)
         }
         // The check of a write may wait for a runner as long as it likes, since nothing waits for the check.
         let waitingKinds: [RotationGroup.Kind] = [.inProgress, .failing, .loginCheckPending]
@@ -76,15 +76,14 @@ final class RotationFindings: Sendable {
         }
     }
 
-    private func pausedFinding() throws -> Finding {
-        let isReverted = try store.permissions().rotate.hold == .reverted
-        let cause = isReverted ? "has started from older disks" : "was restored from a snapshot"
+    private func pausedFinding(_ hold: ClusterPermissions.Hold) -> Finding {
+        let cause = hold == .reverted ? "has started from older disks" : "was restored from a snapshot"
         return Finding(
             RotationFindingCode.rotationPaused,
             text:
                 "No secret is rotated, no function runs and no scheduled deletion happens, because this cluster \(cause). "
                 + "Resume only when the original cluster is gone for good.",
-            advice: "conclave rotation resume --data-dir DIRECTORY")
+            advice: hold.advice())
     }
 
     private func overdueDeletionFindings(at now: Timestamp) throws -> [Finding] {
@@ -114,7 +113,7 @@ final class RotationFindings: Sendable {
                     ? (
                         RotationFindingCode.rotationDormant,
                         "Secrets that are not rotated since this region took them over",
-                        "Stop the former primary's runners, start one here, and run: conclave rotation resume --data-dir DIRECTORY"
+                        ClusterPermissions.Hold.rotationDormant.advice()
                     )
                     : (
                         RotationFindingCode.rotationInNeitherRegion,
@@ -140,7 +139,7 @@ final class RotationFindings: Sendable {
                 text:
                     "A node has started, and does not rotate the secrets that have a replica in \(region) until that region confirms that it has not taken over.",
                 advice:
-                    "Restore the link. If you know that the region has not taken over: conclave rotation resume --without-standby --data-dir DIRECTORY",
+                    ClusterPermissions.Hold.standbyUnconfirmed.advice(),
                 gracePeriod: .seconds(10))
         }
     }

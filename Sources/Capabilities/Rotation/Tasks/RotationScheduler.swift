@@ -20,13 +20,7 @@ package struct RotationScheduler: LeaderTask {
         let store = state.store
         let hold = (try? store.permissions())?.rotate.hold
         var isPaused = hold != nil
-        if isPaused {
-            logger.warning(
-                hold == .copy
-                    ? "rotations are paused, as this cluster was restored; when it replaces the original, run 'conclave rotation resume'"
-                    : "rotations are paused; 'conclave status' says why, and how to resume them"
-            )
-        }
+        if let hold { logger.warning("\(hold.message("rotations are paused"))") }
         await PeriodicTask("start the rotations that are due", state, logger).run {
             if isPaused, try store.permissions().rotate.isAllowed {
                 isPaused = false

@@ -113,10 +113,14 @@ package struct SwitchOverQueries: Sendable {
         let text: String
         if try store.replicas.level(ofRegion: target, in: txn) ?? .v0_1 < .v0_10 {
             text = "region \(target) has not reported that it runs release 0.10.0; finish its upgrade"
-        } else if try !store.replicas.deliveryPermission(to: target, in: txn).isAllowed {
-            text = "region \(target) is paused; run: conclave region resume \(target)"
+        } else if let hold = try store.replicas.deliveryPermission(to: target, in: txn).hold {
+            text =
+                hold == .regionPaused
+                ? "region \(target) is paused; run: \(hold.command(region: target))"
+                : hold.message("region \(target) is paused", region: target)
         } else if let home = try store.sharedAccounts.home(in: txn), home.isTakenOver {
-            text = "region \(home.region) has taken over; run: conclave region rejoin \(home.region)"
+            text =
+                "region \(home.region) has taken over; run: \(ClusterPermissions.Hold.takenOver.command(region: home.region))"
         } else if try !store.standby.sharesAccounts(with: target, in: txn) {
             text = "the regions do not share their accounts; see 'conclave region accounts show'"
         } else {

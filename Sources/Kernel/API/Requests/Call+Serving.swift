@@ -3,7 +3,7 @@ package import State
 /// Keeps clients away from data that another cluster has replaced (regions.md R4 and R15). The refusal is a 503, so
 /// that a client tries its next endpoint. A ``StaleRead`` is never refused.
 extension Call {
-    /// False in a cluster that serves, at the cost of two atomic loads.
+    /// False in a cluster that serves, at the cost of three atomic loads.
     package var mayBeRefusedAsOutdated: Bool {
         !store.servingCache.isKnownToServe && staleRead == nil && !endpoint.operation.worksOnOutdatedData
     }
@@ -36,6 +36,6 @@ extension APIError {
         APIError(
             .serviceUnavailable,
             "The standby \(region) has taken over this name from this region, so its data may be outdated. Call \(region), "
-                + "or have the operator run 'conclave region rejoin' here.")
+                + "or have the operator run '\(ClusterPermissions.Hold.takenOver.command())' here.")
     }
 }

@@ -23,8 +23,7 @@ extension SteadyClock {
                 ClusterFindingCode.clockJumped,
                 text: "The clocks have jumped \(jump), and show \(date). Scheduled deletions and pruning by age wait."
                     + note,
-                advice: "If that date is wrong, set the clocks of all nodes. "
-                    + "If it is right: conclave operator resume --data-dir DIRECTORY")
+                advice: ClusterPermissions.Hold.clockJumped.advice())
         ]
     }
 }

@@ -2,10 +2,6 @@ internal import Encodings
 internal import State
 
 extension Finding {
-    static let revertAdvice =
-        "If this is a clone and its original still runs, stop this one. Otherwise: conclave operator resume "
-        + "--data-dir DIRECTORY"
-
     /// Returns the finding of a reverted cluster. A superseded one has its own, with another fix.
     static func revert(in store: StateStore) throws -> [Finding] {
         guard let record = try store.revert(), try store.permissions().write.isAllowed else { return [] }
@@ -33,7 +29,7 @@ extension Finding {
         return [
             Finding(
                 ClusterFindingCode.clusterReverted, text: sentences.joined(separator: " "),
-                advice: revertAdvice,
+                advice: ClusterPermissions.Hold.reverted.advice(),
                 since: record.detectedAt)
         ]
     }

@@ -1,10 +1,6 @@
 package import State
 
 extension Finding {
-    /// Asks the operator whether the original is gone, before it changes anything.
-    fileprivate static let resumeAdvice =
-        "In a rehearsal, nothing. If the original is gone for good: conclave operator resume --data-dir DIRECTORY"
-
     /// Returns the finding of a copy or a superseded cluster.
     ///
     /// - Parameter region: This cluster's region.
@@ -25,7 +21,7 @@ extension Finding {
                     ClusterFindingCode.clusterIsCopy,
                     text: "This cluster is a restored copy. It serves its own clients, but does not replicate, rotate "
                         + "or notify." + (refusal ?? ""),
-                    advice: resumeAdvice)
+                    advice: ClusterPermissions.Hold.copy.advice())
             ]
         case .superseded:
             let wayBack = override.map {
@@ -38,10 +34,7 @@ extension Finding {
                         "A successor has replaced this cluster, which fails /health and refuses clients. Old access keys still work "
                         + "for KMS and stale reads, but it issues no sessions. The successor may lack its last writes."
                         + (wayBack ?? ""),
-                    advice: "Point the clients at the successor. List the writes here since the time that it was "
-                        + "restored to, with 'conclave audit export --since TIME | grep readOnly.:false'. "
-                        + "Copy what it lacks, as with 'conclave secret copy' and an access key, or from a snapshot, and repeat there what was revoked here. "
-                        + "Then stop this cluster.")
+                    advice: ClusterPermissions.Hold.superseded.advice())
             ]
         default: return []
         }
@@ -59,8 +52,7 @@ extension [Finding] {
             let holds = try permissions().holds
             guard !holds.contains(.superseded) else { return nil }
             var finding = finding
-            if holds.contains(.copy) { finding.advice = Finding.resumeAdvice }
-            if holds.contains(.reverted) { finding.advice = Finding.revertAdvice }
+            if let hold = holds.first(where: { $0 == .copy || $0 == .reverted }) { finding.advice = hold.advice() }
             return finding
         }
     }

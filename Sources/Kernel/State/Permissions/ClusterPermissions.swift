@@ -1,7 +1,8 @@
 /// What this cluster may do, and why not: a pure function of its ``Facts`` (regions.md section 8).
 ///
 /// Health, findings, tasks and calls get this value from ``StateStore/permissions()``, and never read the stored states
-/// behind it. A new reason to hold back is a fact, a case of ``Hold``, and a line of ``Hold/blocks(_:)``.
+/// behind it. A new reason to hold back is a fact, a case of ``Hold``, a line of ``Hold/blocks(_:)``,
+/// and its ``Hold/advice(region:)``.
 package struct ClusterPermissions: Equatable, Sendable {
     package enum Activity: CaseIterable, Sendable {
         /// Pass `/health`, and answer clients for every name.

@@ -26,9 +26,8 @@ export function stateBadge(rotation) {
 
 export function clusterPauseNotice(rotation) {
   if (!rotation?.ClusterPaused) return undefined;
-  const command = h("code", "conclave rotation resume --data-dir DIRECTORY");
-  const advice = h("p", "This cluster was restored from a snapshot. Once it has replaced the original for good, run on a node: ", command);
-  return notice("warn", "All rotations are paused.", advice);
+  const text = rotation.ClusterPauseNotice ?? "The operator finds the cause and the fix in 'conclave status'.";
+  return notice("warn", "All rotations are paused.", h("p", text));
 }
 
 /** Loads the next batch of rotations in name order, without scanning all secrets of a large account. */
