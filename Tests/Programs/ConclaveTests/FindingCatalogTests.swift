@@ -46,11 +46,14 @@ struct FindingCatalogTests {
 
     private let catalog = FindingCatalog(Conclave.findingCodes)
 
-    @Test(arguments: [
-        (productionAndStandby, true, true), (productionOnly, true, false), (standbyOnly, false, true),
-        (neither, false, false),
-    ])
-    func `released codes keep their declarations`(codes: String, touchesProduction: Bool, concernsStandby: Bool) {
+    @Test func `released codes keep their declarations`() {
+        expect(Self.productionAndStandby, touchesProduction: true, concernsStandby: true)
+        expect(Self.productionOnly, touchesProduction: true, concernsStandby: false)
+        expect(Self.standbyOnly, touchesProduction: false, concernsStandby: true)
+        expect(Self.neither, touchesProduction: false, concernsStandby: false)
+    }
+
+    private func expect(_ codes: String, touchesProduction: Bool, concernsStandby: Bool) {
         let known = Set(Conclave.findingCodes.map { $0.rawValue })
         for code in codes.split(whereSeparator: \.isWhitespace).map(String.init) {
             let finding = Finding(existingCode: code, severity: .warning, text: "", advice: "")

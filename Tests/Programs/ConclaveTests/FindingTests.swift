@@ -109,7 +109,7 @@ struct FindingTests {
     func text() {
         var report = StatusReport(findings: [finding("a\nb", since: 0)])
         report.fillIn(dataDirectory: "/my data")
-        let lines = report.text.plainText.split(separator: "\n")
+        let lines = report.text(catalog: FindingCatalog([])).plainText.split(separator: "\n")
         #expect(lines.count == 4)
         #expect(lines[1].hasSuffix("b, since 2027-01-15T08:00:00Z"))
         #expect(lines[3] == "    Fix: conclave fix --data-dir '/my data'")

@@ -14,6 +14,8 @@ package enum StandbyGap: String, FindingCode {
     case noRule = "standby-no-rule"
 
     package static let topic = "Standby regions"
+    /// What the primary has, and still has to be set up in the standby.
+    private static let setupFamily = "standby setup"
 
     package var entry: FindingEntry {
         switch self {
@@ -45,7 +47,7 @@ package enum StandbyGap: String, FindingCode {
                 fix: "Run `conclave region accounts share` in one, and `follow` in the other.")
         case .noRunner:
             FindingEntry(
-                .warning, fixTouches: .production, concernsStandby: true,
+                .warning, fixTouches: .production, concernsStandby: true, family: Self.setupFamily,
                 meaning: """
                     An account rotates secrets in the primary, and no runner of it has polled the standby for two \
                     minutes.
@@ -53,12 +55,12 @@ package enum StandbyGap: String, FindingCode {
                 fix: "Start a [runner](docs/use/functions.md#the-runner) for the standby.")
         case .noSignIn:
             FindingEntry(
-                .warning, fixTouches: .production, concernsStandby: true,
+                .warning, fixTouches: .production, concernsStandby: true, family: Self.setupFamily,
                 meaning: "People can [sign in](docs/run/sign-in.md) to the primary, but not to the standby.",
                 fix: "Run `conclave sign-in enable` in the standby.")
         case .noProviders:
             FindingEntry(
-                .warning, fixTouches: .production, concernsStandby: true,
+                .warning, fixTouches: .production, concernsStandby: true, family: Self.setupFamily,
                 meaning: """
                     The primary allows an [identity provider](docs/run/sign-in.md#allow-a-provider-for-programs) that \
                     the standby does not.
@@ -66,12 +68,12 @@ package enum StandbyGap: String, FindingCode {
                 fix: "Run `conclave operator provider allow` in the standby.")
         case .noBackups:
             FindingEntry(
-                .warning, fixTouches: .production, concernsStandby: true,
+                .warning, fixTouches: .production, concernsStandby: true, family: Self.setupFamily,
                 meaning: "The primary has a snapshot schedule, and the standby has none.",
                 fix: "Run `conclave operator snapshot schedule` in the standby.")
         case .noAuditArchive:
             FindingEntry(
-                .warning, fixTouches: .production, concernsStandby: true,
+                .warning, fixTouches: .production, concernsStandby: true, family: Self.setupFamily,
                 meaning: """
                     The primary archives or forwards its audit trail and the standby does not, or the primary does \
                     neither. The second case is only advice.

@@ -61,10 +61,12 @@ package struct StandbyReport: Codable, Sendable {
             let age = pendingChanges == 0 ? "" : ", the oldest for \(lagSeconds) s"
             text += "Changes waiting for \(standby)\(time): \(pendingChanges)\(age).\n"
         }
-        for item in items + (warnings ?? []) {
-            let colour: ColouredText.Colour? = [.critical: .bad, .warning: .warning][item.severity]
-            text += "\n\(item.severity.rawValue, colour) \(item.code.asOneLine): \(item.subject.asOneLine)\n"
-            text += "    \(item.text.asOneLine)\n    Fix: \(item.advice.asOneLine)\n"
+        let findings = (items + (warnings ?? [])).map {
+            Finding(existingCode: $0.code, severity: $0.severity, subject: $0.subject, text: $0.text, advice: $0.advice)
+        }
+        for block in FindingBlock.blocks(of: findings, catalog: FindingCatalog(StandbyGap.allCases)) {
+            text += "\n"
+            text += block.text
         }
         if omittedCount > 0 {
             text += "\nFindings that are not listed: \(String(omittedCount)). Run 'conclave status' in each region.\n"

@@ -79,7 +79,7 @@ package struct Finding: Hashable, Sendable {
     }
 
     /// Takes the code of another finding, which may come from a newer release that has more codes.
-    init(
+    package init(
         existingCode code: String, severity: Severity, subject: String = "cluster", owner: Owner = .cluster,
         text: String,
         advice: String,

@@ -10,5 +10,7 @@ package struct FindingCatalog: Sendable {
 
     func fixTouchesProduction(_ finding: Finding) -> Bool { entries[finding.code]?.fixTouches != .thisCluster }
 
+    func family(of finding: Finding) -> String? { entries[finding.code]?.family }
+
     package func concernsStandby(_ finding: Finding) -> Bool { entries[finding.code]?.concernsStandby ?? true }
 }

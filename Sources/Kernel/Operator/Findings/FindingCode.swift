@@ -26,15 +26,19 @@ package struct FindingEntry: Encodable, Sendable {
     /// Whether `conclave region standby check` lists the finding: it endangers a takeover, or means that findings
     /// which do may be missing.
     let concernsStandby: Bool
+    /// Names a set of codes that are parts of one job. Text shows their findings about one subject together.
+    let family: String?
     let meaning: String
     let fix: String
 
     package init(
-        _ severity: Finding.Severity, fixTouches: FixTarget, concernsStandby: Bool, meaning: String, fix: String
+        _ severity: Finding.Severity, fixTouches: FixTarget, concernsStandby: Bool, family: String? = nil,
+        meaning: String, fix: String
     ) {
         self.severity = severity
         self.fixTouches = fixTouches
         self.concernsStandby = concernsStandby
+        self.family = family
         self.meaning = meaning
         self.fix = fix
     }

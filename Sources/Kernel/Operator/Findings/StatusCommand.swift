@@ -7,15 +7,17 @@ internal import State
 internal import Telemetry
 
 /// `conclave status`: prints the cluster's findings, most severe first.
-package struct StatusCommand: AsyncParsableCommand {
-    package static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show what needs attention, worst first, and how to fix it.",
-        discussion: """
-            Exit status 0: nothing is wrong, though there may be advice. 1: something is wrong. 3: no node answers, or it refuses you.
+package struct StatusCommand<Main: Program>: AsyncParsableCommand {
+    package static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "status", abstract: "Show what needs attention, worst first, and how to fix it.",
+            discussion: """
+                Exit status 0: nothing is wrong, though there may be advice. 1: something is wrong. 3: no node answers, or it refuses you.
 
-            Example:
-              conclave status --data-dir /var/lib/conclave
-            """)
+                Example:
+                  conclave status --data-dir /var/lib/conclave
+                """)
+    }
 
     @OptionGroup var options: AdminQueryOptions
 
@@ -33,7 +35,7 @@ package struct StatusCommand: AsyncParsableCommand {
         if options.format == .json {
             FileHandles.print(JSONText.line(report))
         } else {
-            FileHandles.print(coloured: report.text)
+            FileHandles.print(coloured: report.text(catalog: FindingCatalog(Main.findingCodes)))
         }
         if report.needsAttention { throw ExitCode(1) }
     }

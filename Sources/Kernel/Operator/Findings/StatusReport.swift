@@ -1,5 +1,4 @@
 internal import CommandLine
-internal import Encodings
 internal import Node
 internal import State
 
@@ -68,7 +67,7 @@ package struct StatusReport: Codable, Sendable {
         }
     }
 
-    var text: ColouredText {
+    func text(catalog: FindingCatalog) -> ColouredText {
         var text: ColouredText = ""
         if let cluster {
             let leader = cluster.leader.map { "node \($0) leads" } ?? "no node leads"
@@ -84,15 +83,9 @@ package struct StatusReport: Codable, Sendable {
         // A reverted cluster's new backup series lacks the lost changes.
         let isReverted = findings.contains { $0.code == ClusterFindingCode.clusterReverted.rawValue }
         if let lag = cluster?.backupLag, lag.seconds > 0 || !isReverted { text += "\(lag.text)\n" }
-        for finding in findings {
-            let since =
-                finding.since.map {
-                    ", since " + UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text.prefix(19) + "Z"
-                } ?? ""
-            text +=
-                "\n\(finding.severity.rawValue, finding.severity.colour) \(finding.code.asOneLine): \(finding.subject.asOneLine)\(since)\n"
-            text += "\(LineWrapping.wrap(finding.text.asOneLine, after: "    "))\n"
-            text += "\(LineWrapping.wrap(finding.advice.asOneLine, after: "    Fix: "))\n"
+        for block in FindingBlock.blocks(of: findings, catalog: catalog) {
+            text += "\n"
+            text += block.text
         }
         if PackagedNode.installed != nil, findings.contains(where: { $0.advice.contains("ITS_DIRECTORY") }) {
             let hint =
@@ -125,15 +118,5 @@ package struct StatusReport: Codable, Sendable {
         return ColouredText(
             count == 1 ? "1 finding needs attention" : "\(count) findings need attention",
             findings.first?.severity.colour)
-    }
-}
-
-extension Finding.Severity {
-    fileprivate var colour: ColouredText.Colour? {
-        switch self {
-        case .critical: .bad
-        case .warning: .warning
-        case .advice: nil
-        }
     }
 }

@@ -72,15 +72,30 @@ function fix(finding) {
   ];
 }
 
-function item(finding) {
+function description(finding) {
   const severity = badge(...(SEVERITIES[finding.severity] ?? [finding.severity, "warn"]));
   const origin = h("small", finding.code, finding.since && [" · began ", ago(finding.since)]);
-  return h("li", h(".row.spread", h(".row", severity, h("strong", breakable(subjectOf(finding).name))), origin), h("p", finding.text), fix(finding));
+  return [h(".row.spread", h(".row", severity, h("strong", breakable(subjectOf(finding).name))), origin), h("p", finding.text)];
+}
+
+const item = ({ others = [], ...finding }) => h("li", [finding, ...others].map(description), fix(finding));
+
+/** Attaches each finding to the first one of another code with the same fix, as that one's `others`. */
+function mergeByFix(findings) {
+  const merged = [];
+  for (const finding of findings) {
+    // A finding of an account may link to a page of its own, and one with a count stands for others.
+    const canMerge = (one) => !one.account && !one.resource && !one.count;
+    const first = canMerge(finding) && merged.find((one) => canMerge(one) && one.advice === finding.advice && one.code !== finding.code);
+    if (first) first.others.push(finding);
+    else merged.push({ ...finding, others: [] });
+  }
+  return merged;
 }
 
 /** Renders a list of findings. Only the first few with the same code are shown inline; a dialog shows them all. */
 export function findingList(findings) {
-  const groups = Map.groupBy(findings, ({ severity, code }) => `${severity} ${code}`).values();
+  const groups = Map.groupBy(mergeByFix(findings), ({ severity, code }) => `${severity} ${code}`).values();
   const items = [...groups].map((group) => {
     const [{ code }, rest] = [group[0], group.slice(SHOWN_OF_A_CODE)];
     const showAll = () => tell(`All findings ${code}`, h("ul.findings", group.map(item)));
