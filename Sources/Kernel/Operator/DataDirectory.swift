@@ -93,6 +93,8 @@ package struct DataDirectory: Sendable {
     package var caFile: String { tlsDirectory + "/ca.pem" }
     /// The names and addresses that the node's certificate covers, one per line.
     var certificateNamesFile: String { tlsDirectory + "/names" }
+    /// An empty file that exists from the join until the node has inherited the cluster's public names.
+    package var inheritNamesMarkerFile: String { tlsDirectory + "/inherit-names" }
     /// Holds the `NodeIdentity`, which identifies the node and its cluster.
     package var identityFile: String { path + "/identity" }
     /// A counter that increases with each start of the node.
@@ -101,6 +103,7 @@ package struct DataDirectory: Sendable {
     package var knownNodesFile: String { path + "/nodes" }
     /// The operator's upgrade hold, as last known to this node.
     package var upgradeHoldFile: String { path + "/upgrade-hold" }
+    var recoveryFile: String { path + "/recovery" }
     package var clockJumpFile: String { path + "/clock-jump" }
     /// Exists once the cluster has told this node that it is no longer a member.
     package var removedMarkerFile: String { path + "/removed" }

@@ -2,6 +2,7 @@ internal import ClusterIdentity
 package import CommandLine
 package import Crypto
 internal import Keyring
+package import Node
 package import State
 internal import Synchronization
 internal import TLS
@@ -58,6 +59,7 @@ package struct NodeCertificate {
 package final class ServedCertificate: Sendable {
     private let current = Mutex<Certificate?>(nil)
     private let uncoveredHost = Mutex<String?>(nil)
+    private let lastReport = Mutex<NodeStatus.APICertificate?>(nil)
 
     package init() {}
 
@@ -85,6 +87,16 @@ package final class ServedCertificate: Sendable {
     /// The advertised host, if the certificate does not cover it.
     var missingHost: String? { uncoveredHost.withLock { $0 } }
 
+    /// What the node tells its peers, which compare their ``PublicNames`` with it.
+    package var report: NodeStatus.APICertificate? { lastReport.withLock { $0 } }
+
+    /// Makes the current certificate the one in ``report``.
+    package func updateReport(listenHost: String, isOperatorSupplied: Bool) {
+        let names = Set(hosts.map { $0.lowercased() }).subtracting([listenHost.lowercased()])
+            .filter { !PublicNames.isLocal($0) }.sorted().prefix(PublicNames.countMax)
+        lastReport.withLock { $0 = .init(names: Array(names), isOperatorSupplied: isOperatorSupplied) }
+    }
+
     package func isIssued(by caCertificate: Certificate) -> Bool {
         current.withLock { $0 }?.isIssued(by: caCertificate) ?? false
     }
@@ -104,6 +116,12 @@ package enum CertificateNames {
         try TextFile.write(
             (["localhost", "127.0.0.1", "::1"] + names).joined(separator: "\n") + "\n",
             to: directory.certificateNamesFile)
+    }
+
+    /// Adds names to the stored ones.
+    package static func add(_ names: [String], to directory: DataDirectory) throws(CommandFailure) {
+        let lines = try read(directory, additionalNames: names)
+        try TextFile.write(lines.joined(separator: "\n") + "\n", to: directory.certificateNamesFile)
     }
 
     /// Returns the stored names followed by `additionalNames`, without duplicates.

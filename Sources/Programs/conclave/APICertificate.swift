@@ -20,6 +20,9 @@ final class APICertificate: Sendable {
     private let settings: ServeSettings
     private let served: ServedCertificate
     private let firstRecord: ClusterRecord
+    private let inheritance: NameInheritance
+    /// Whether names were inherited that the served certificate lacks.
+    private let lacksInheritedNames = Atomic(false)
     /// When the served certificate was issued, in seconds since 1970. The lock also serializes replacements.
     private let issuedAt: Mutex<Int64>
     /// The signing CA, parsed once, since it is checked every second.
@@ -35,9 +38,12 @@ final class APICertificate: Sendable {
         self.settings = settings
         self.served = served
         firstRecord = record
+        inheritance = NameInheritance(on: node, settings: settings)
+        try await inheritance.inheritAtStart()
         let seconds = try await node.member.certificateTime()
         issuedAt = Mutex(seconds)
         tls = TLSContextBox(try Self.makeContext(node, record, settings, served, at: seconds))
+        reportToPeers()
         renewIfDue()
     }
 
@@ -69,8 +75,14 @@ final class APICertificate: Sendable {
         let task = PeriodicTask("renew its certificate for clients", node.store, node.logger)
         do {
             let age = seconds - issuedAt.withLock { $0 }
-            if settings.certificateFiles == nil, !Self.freshAges.contains(age) {
+            if let view = node.member.lastView, try inheritance.inherit(from: view) {
+                lacksInheritedNames.store(true, ordering: .relaxed)
+            }
+            if settings.certificateFiles == nil,
+                !Self.freshAges.contains(age) || lacksInheritedNames.load(ordering: .relaxed)
+            {
                 try replace(at: seconds)
+                lacksInheritedNames.store(false, ordering: .relaxed)
             }
             if let record = try node.store.clusterRecord(), try !signingCA(of: record).isValid(at: seconds) {
                 try node.directory.renewCAFile(of: record, keyring: node.store.keyring, now: seconds)
@@ -105,8 +117,15 @@ final class APICertificate: Sendable {
             let record = try node.store.clusterRecord() ?? firstRecord
             tls.replace(with: try Self.makeContext(node, record, settings, served, at: seconds))
             issuedAt = seconds
+            reportToPeers()
         }
         node.logger.notice("new connections get the new certificate")
+    }
+
+    /// A node that still waits for its names reports none, or another joining node would inherit that lack.
+    private func reportToPeers() {
+        guard !inheritance.isPending else { return }
+        served.updateReport(listenHost: settings.host, isOperatorSupplied: settings.certificateFiles != nil)
     }
 
     private static func makeContext(

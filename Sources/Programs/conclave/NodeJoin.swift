@@ -55,6 +55,7 @@ struct NodeJoin {
         try TextFile.write(grant.region + "\n", to: directory.regionFile)
         try TextFile.write(grant.authorityPEM, to: directory.caFile)
         try CertificateNames.write([], to: directory)
+        try TextFile.write("", to: directory.inheritNamesMarkerFile)
         try DurableFile.rename(draftKeyringFile, to: directory.keyringFile)
         try PendingJoinKey.remove(path: directory.pendingJoinKeyFile)
         logger.notice("joined the cluster", metadata: ["node": "\(grant.node)", "cluster": "\(grant.clusterID)"])

@@ -200,6 +200,7 @@ struct NodeProcess {
         configuration.updateClientTrust = { [clientTrust, directory] in
             try await clientTrust.apply($0, in: directory, keyring: keyring)
         }
+        configuration.apiCertificate = { [certificate] in certificate.report }
         configuration.findingsQueryHandler = { [findings] in await findings.encoded(refreshing: $0) }
         return configuration
     }

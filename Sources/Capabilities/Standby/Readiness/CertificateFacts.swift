@@ -2,9 +2,6 @@ package import Operator
 
 /// What clients see of a region's API certificate, as one of its nodes serves it. Part of ``RegionFacts``.
 package struct CertificateFacts: Codable, Equatable, Sendable {
-    /// Keeps the facts below their size limit.
-    private static let namesMax = 100
-
     /// In lower case, and without the names that work only within one machine or Kubernetes cluster.
     var names: [String]
     /// The ``names`` that belong to no single node.
@@ -17,17 +14,15 @@ package struct CertificateFacts: Codable, Equatable, Sendable {
         let hosts = Set(hosts.map { $0.lowercased() })
         let services = hosts.filter { ($0 + ".").contains(".svc.") }
         let external = hosts.filter { host in
-            !["localhost", "::1", "::", "0.0.0.0"].contains(host) && !host.hasPrefix("127.")
-                && !services.contains { ($0 + ".").hasPrefix(host + ".") }
+            !PublicNames.isLocal(host) && !services.contains { ($0 + ".").hasPrefix(host + ".") }
         }
-        names = Array(external.sorted().prefix(Self.namesMax))
+        names = Array(external.sorted().prefix(PublicNames.countMax))
         publicNames = names.filter { name in nodeHosts.count { $0.contains { $0.lowercased() == name } } != 1 }
         self.isFromClusterAuthority = isFromClusterAuthority
         self.isAuthorityValid = isAuthorityValid
     }
 
-    /// A wildcard stands for one label.
-    func covers(_ name: String) -> Bool { names.contains(name) || names.contains("*" + name.drop { $0 != "." }) }
+    func covers(_ name: String) -> Bool { PublicNames.covers(names, name) }
 
     /// Reports the primary's public names that this certificate lacks.
     package func missingNamesFinding(of primary: CertificateFacts, in region: String, subject: String) -> Finding? {

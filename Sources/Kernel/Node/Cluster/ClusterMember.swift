@@ -60,6 +60,8 @@ package final class ClusterMember: Sendable {
         package var auditQueryHandler: @Sendable (ByteBuffer) async -> ByteBuffer = { _ in ByteBuffer() }
         /// Handles another node's ``ClusterMember/queryFindings(refreshing:)``. Called off the event loop.
         package var findingsQueryHandler: @Sendable (_ isRefreshing: Bool) async -> ByteBuffer = { _ in ByteBuffer() }
+        /// Provides ``NodeStatus/apiCertificate``. Called on the event loop.
+        package var apiCertificate: @Sendable () -> NodeStatus.APICertificate? = { nil }
         /// Nil refuses every node that joins without a join token.
         package var joinAuthenticator: (any JoinAuthenticator)?
 

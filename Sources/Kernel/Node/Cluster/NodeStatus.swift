@@ -33,6 +33,18 @@ package struct NodeStatus: Codable, Sendable {
         package var rejectedSnapshot: String?
     }
 
+    /// The certificate that a node shows to clients.
+    package struct APICertificate: Codable, Equatable, Sendable {
+        /// In lower case, and without the loopback and the address on which the node listens.
+        package var names: [String]
+        package var isOperatorSupplied: Bool
+
+        package init(names: [String], isOperatorSupplied: Bool) {
+            self.names = names
+            self.isOperatorSupplied = isOperatorSupplied
+        }
+    }
+
     package var id: UInt64
     package var role: NodeRole
     package var term: UInt64
@@ -77,6 +89,8 @@ package struct NodeStatus: Codable, Sendable {
     package var backup: BackupProgress?
     /// ``Node/passesBarrier``. Releases before 0.12.0 do not tell.
     var hasPassedProbe: Bool?
+    /// Nil until the node has its certificate and has inherited the cluster's names. Releases before 0.13.0 do not tell.
+    package var apiCertificate: APICertificate?
 
     /// False for a node that answers questions, but neither votes nor stores entries.
     var isInConsensus: Bool { conflictIndex == nil && integrity?.damage == nil }

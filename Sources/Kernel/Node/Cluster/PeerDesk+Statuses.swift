@@ -33,6 +33,7 @@ extension PeerDesk {
         status.authorityThrough = authority.completedPhaseIndex
         status.heard = freshStatuses().map(\.id)
         status.hasPassedProbe = node.passesBarrier
+        status.apiCertificate = configuration.apiCertificate()
         let trail = configuration.node.trail
         // In this order: the index says that the rest follows already.
         status.auditSwitchIndex = trail.flatMap { $0.recording.isForcedOn ? nil : $0.recording.appliedSwitchIndex }

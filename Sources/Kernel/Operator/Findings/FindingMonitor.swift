@@ -83,7 +83,9 @@ package final class FindingMonitor: Sendable {
                 TaskFindings(node: probe.id, registry: node.findings).check(node.store.taskFailures)
             },
             Check(name: "Connections") { Finding.droppedConnections(onNode: probe.id) },
-            Check(name: "Certificate") { certificate.findings(of: probe.id, at: probe.now()) },
+            Check(name: "Certificate") {
+                try certificate.findings(of: probe.id, at: probe.now()) + node.publicNameFindings()
+            },
             Check(name: "Clock") { node.store.steadyClock.findings(at: member.node.clock.trustedNow) },
             Check(name: "Authority") {
                 let now = probe.now()

@@ -15,6 +15,7 @@ package enum NodeFindingCode: String, FindingCode {
     case clockWrong = "clock-wrong"
     case apiCertificateExpiring = "api-certificate-expiring"
     case apiCertificateNameMissing = "api-certificate-name-missing"
+    case publicNameMissing = "public-name-missing"
     case nodeCertificateExpiring = "node-certificate-expiring"
     case proxyProtocolMismatch = "proxy-protocol-mismatch"
 
@@ -127,6 +128,14 @@ package enum NodeFindingCode: String, FindingCode {
                 meaning:
                     "Your own certificate lacks the name that the node advertises, so clients cannot fail over to it.",
                 fix: "Add the name to the certificate and send SIGHUP, or set `api-advertise` to a name that it has.")
+        case .publicNameMissing:
+            FindingEntry(
+                .warning, fixTouches: .thisCluster, concernsStandby: false,
+                meaning: """
+                    A node's certificate lacks a [public name](docs/reference/nodes.md#public-names) that the other \
+                    nodes have. It is only advice if just one of several others has the name.
+                    """,
+                fix: "Add the name to its `tls-names` and restart it, or give it a certificate like the others'.")
         case .nodeCertificateExpiring:
             FindingEntry(
                 .critical, fixTouches: .thisCluster, concernsStandby: false,
