@@ -12,7 +12,7 @@ final class ArrivalMonitor {
     /// No unread byte arrived earlier, except those that a connection's ``InputBacklog`` covers.
     private(set) var earliestArrival: UInt64
     private var lastTick: UInt64
-    private var connections: [ObjectIdentifier: HTTPConnectionHandler] = [:]
+    private(set) var connections: [ObjectIdentifier: HTTPConnectionHandler] = [:]
     private var backlogged: [ObjectIdentifier: HTTPConnectionHandler] = [:]
 
     init(stalls: StallDetector = StallDetector(), logger: Logger? = nil) {

@@ -17,6 +17,10 @@ package final class ClientConnection: @unchecked Sendable {
     @exclusivity(unchecked) package internal(set) var acceptsHeartbeats = false
     /// The earliest time at which the current request may have been complete.
     @exclusivity(unchecked) var receivedAt: UInt64 = 0
+    /// When the current request was handed to the responder.
+    @exclusivity(unchecked) var handledAt: UInt64 = 0
+    /// Set by the responder while it handles a request, to get it back in ``Responder/interrupt(_:)``.
+    @exclusivity(unchecked) package var currentCall: (any ResponseOwner)?
 
     /// Nil once the connection has closed.
     var handler: HTTPConnectionHandler?

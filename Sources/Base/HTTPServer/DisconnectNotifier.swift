@@ -51,6 +51,14 @@ package final class DisconnectNotifier: Sendable {
 
     package func endLongPoll() { _ = state.withLock { $0.interruptLongPoll.take() } }
 
+    /// Ends the requests that wait at their client's wish, as a disconnect would, but keeps the connection.
+    func interruptWaits() {
+        let handlers = state.withLock { state in
+            Array(exchange(&state.disconnectHandlers, with: [:]).values) + [state.interruptLongPoll].compactMap(\.self)
+        }
+        for handler in handlers { handler() }
+    }
+
     func drain() {
         let interrupt = state.withLock { state in
             state.isDraining = true
@@ -59,8 +67,8 @@ package final class DisconnectNotifier: Sendable {
         interrupt?()
     }
 
-    /// Calls `handler` once: on the connection's event loop when the client disconnects, or before returning if it
-    /// already has.
+    /// Calls `handler` once: on the connection's event loop when the client disconnects or an unhealthy server ends
+    /// the wait, or before returning if the client has already disconnected.
     package func onDisconnect(_ handler: @escaping @Sendable () -> Void) -> Registration {
         let (registrationID, isDisconnected) = state.withLock { state in
             state.lastRegistrationID += 1

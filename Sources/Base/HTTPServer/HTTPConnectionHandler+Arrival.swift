@@ -20,7 +20,7 @@ extension HTTPConnectionHandler {
     func recordArrival(followingByteCount: Int) {
         if followingByteCount > 0 || !slots.isEmpty { hasPipelined = true }
         guard let arrivals else { return }
-        arrivals.heartbeat()
+        connection.handledAt = arrivals.heartbeat()
         let end = backlog.receivedByteCount - followingByteCount
         connection.receivedAt = backlog.arrival(ofRequestEndingAt: end) ?? arrivals.earliestArrival
     }

@@ -24,7 +24,10 @@ extension HTTPConnectionHandler {
             response.wipe()
             response = responder.response(to: .internalFailure)
         }
-        let closes = slot.closes || answer.closesConnection || ((isDraining || isRetiring || connection.isOverLimit) && slots.isEmpty)
+        // SDKs retry on the same connection, which would keep them on a server that cannot serve.
+        let closes =
+            slot.closes || answer.closesConnection || (answer.status >= 500 && !responder.isHealthy)
+            || ((isDraining || isRetiring || connection.isOverLimit) && slots.isEmpty)
         if closes, connection.isOverLimit { recordDrop(for: .connectionLimit) }
         append(HTTPResponseEncoder.byteCountMax(of: response)) { output in
             encoder.encode(response, id: slot.id, closes: closes, isHead: slot.isHead, into: output)

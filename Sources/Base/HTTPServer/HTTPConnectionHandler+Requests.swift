@@ -181,6 +181,7 @@ extension HTTPConnectionHandler {
     private func enqueue(_ slot: Slot, _ answer: PendingResponse) {
         switch answer {
         case .now(let response):
+            connection.currentCall = nil
             let response = slowed(response, of: slot.id)
             if slots.isEmpty {
                 write(response, for: slot)
@@ -206,7 +207,8 @@ extension HTTPConnectionHandler {
 
     /// - Returns: The number of the place.
     private func keepPlace(_ slot: Slot) -> UInt64 {
-        slots.append(slot)
+        slots.append(
+            Slot(id: slot.id, closes: slot.closes, isHead: slot.isHead, call: connection.currentCall.take(), handledAt: connection.handledAt))
         return firstSlotNumber + UInt64(slots.count - 1)
     }
 

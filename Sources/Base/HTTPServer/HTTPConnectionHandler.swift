@@ -34,6 +34,10 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
         var response: HTTPResponse?
         /// Set while the response waits for earlier ones.
         var memory: MemoryBudget.Reservation?
+        /// The responder's call, and since when it has the request; see ``endOverdueCalls(at:)``.
+        var call: (any ResponseOwner)?
+        var handledAt: UInt64 = 0
+        var isInterrupted = false
     }
 
     /// How many bytes are discarded while lingering before the peer is cut off.

@@ -121,7 +121,11 @@ package final class HTTPServer: Sendable {
             logger.info("listening", metadata: ["address": .stringConvertible(address), "tls": "\(tls != nil)"])
             let tickers = sharedByLoop.map { shared in
                 shared.eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: .nanoseconds(StallDetector.heartbeatIntervalNanoseconds)) { _ in
-                    shared.value.arrivals.tick()
+                    let arrivals = shared.value.arrivals
+                    arrivals.tick()
+                    guard !arrivals.connections.isEmpty, !responder.isHealthy else { return }
+                    let now = arrivals.stalls.now()
+                    for connection in arrivals.connections.values { connection.endOverdueCalls(at: now) }
                 }
             }
             return HTTPServer(address: address, channel: channel, registry: registry, tickers: tickers, ownGroup: ownGroup, logger: logger)

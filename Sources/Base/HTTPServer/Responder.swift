@@ -24,10 +24,25 @@ package protocol Responder: Sendable {
     ///
     /// - Returns: A reservation, which gives the body priority for memory and lives as long as the body; nil for none.
     func reserveUpload(_ head: borrowing HTTPRequest, bodyByteCount: Int) -> (any Sendable)?
+
+    /// While this is false, each server error closes its connection, and overdue calls are ended, so that clients move
+    /// to another server. Read for each server error, and twice a second.
+    var isHealthy: Bool { get }
+
+    /// Asks a call that has waited too long on an unhealthy server to end by itself.
+    ///
+    /// - Parameter call: The ``ClientConnection/currentCall`` that was set for the request, if any.
+    func interrupt(_ call: (any ResponseOwner)?)
+
+    /// Returns the response that replaces that of an interrupted call which has not ended; nil lets the call go on.
+    func response(toOverdue call: (any ResponseOwner)?) -> HTTPResponse?
 }
 
 extension Responder {
     package func reserveUpload(_ head: borrowing HTTPRequest, bodyByteCount: Int) -> (any Sendable)? { nil }
+    package var isHealthy: Bool { true }
+    package func interrupt(_ call: (any ResponseOwner)?) {}
+    package func response(toOverdue call: (any ResponseOwner)?) -> HTTPResponse? { nil }
 }
 
 /// A response that is available now or later.

@@ -228,6 +228,11 @@ package final class Node: ReplicatedLog {
         }
     }
 
+    package func withdraw(_ id: ProposalID) {
+        let refusal: ProposalFailure = clock.verdict.isContradicted ? .clocksDiffer : .unavailable
+        onLoop { $0.withdraw(id, refusal) }
+    }
+
     package func readBarrier(completion: @escaping @Sendable (Result<Void, ProposalFailure>) -> Void) {
         guard store.isTrusted else { return completion(.failure(.stateUntrusted)) }
         if board.isReadableNow { return completion(.success(())) }
@@ -304,6 +309,9 @@ package final class Node: ReplicatedLog {
 
     /// The core's commit index. Unlike the board's copy, it moves on while the state's disk hangs. On the event loop.
     var commitIndex: UInt64 { driver.value.core.commit.raw }
+
+    /// The last entry of this node's log. On the event loop.
+    var lastEntry: EntryID { driver.value.core.lastEntry }
 
     /// Nil unless the entry is committed and still in the log. On the event loop.
     func committedTerm(at index: UInt64) -> UInt64? { index <= commitIndex ? driver.value.core.term(at: LogIndex(index))?.raw : nil }

@@ -109,7 +109,7 @@ extension NodeProcess {
         let server = try await Self.startListener("listen", settings.host, settings.port) {
             try await HTTPServer.start(
                 serverConfiguration(budget), tls: apiCertificate.tls,
-                responder: makeResponder(services, node.counters, node.store.scope.region), logger: logger)
+                responder: makeResponder(services, node.counters, node.store.scope.region, pages), logger: logger)
         }
         node.setAPIServer(server)
         clientTrust.setListener(
@@ -150,10 +150,14 @@ extension NodeProcess {
         logger.notice("shutting down: handing over any leadership, and finishing open requests")
     }
 
-    private func makeResponder(_ services: Services, _ counters: RequestCounters, _ region: String) -> SiteResponder {
+    private func makeResponder(_ services: Services, _ counters: RequestCounters, _ region: String, _ pages: OpsPages)
+        -> SiteResponder
+    {
         let keys = AccessKeyCache(services, logger: logger)
         let hosts: @Sendable () -> [String] = { [certificate] in certificate.hosts }
-        let api = APIResponder(services: services, counters: counters, knownHosts: hosts, logger: logger) { service in
+        let api = APIResponder(
+            services: services, counters: counters, knownHosts: hosts, health: { pages.nodeHealth }, logger: logger
+        ) { service in
             RequestVerifier(region: region, service: service, acceptsPresigned: true) {
                 keys.find($0, sessionToken: $1)
             }

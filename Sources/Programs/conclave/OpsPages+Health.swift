@@ -10,30 +10,32 @@ internal import Telemetry
 extension OpsPages {
     /// A node is healthy on evidence that it serves (`spec/raft.md` C15). A known fault overrides that evidence, which
     /// may be five seconds old.
+    var nodeHealth: NodeHealth {
+        guard node.store.isTrusted, !member.isDiskHanging else { return .stalled }
+        guard member.node.passesBarrier else { return .withoutLeader }
+        guard canApply, member.node.clock.isPlausible, node.trail?.refusesCalls != true else { return .stalled }
+        let isVoter = [.leader, .follower, .preCandidate, .candidate].contains(member.node.board.facts.role)
+        // A read of the state blocks the caller if the disk has just begun to hang, so the usual case needs none.
+        let mayServe =
+            node.store.servingCache.isKnownToServe || (try? node.store.permissions().serve)?.isAllowed == true
+        return mayServe && isVoter && api.isListening && certificate.isValid(at: WallClock.now) ? .healthy : .unfit
+    }
+
+    private var canApply: Bool { node.store.isTrusted && !member.isDiskHanging && !member.node.applier.isInstalling }
+
+    /// The answer to `/health`: ``nodeHealth``, with the faults behind it.
     var health: OpsResponder.Health {
         let facts = member.node.board.facts
-        let isVoter = [.leader, .follower, .preCandidate, .candidate].contains(facts.role)
-        let isDiskHanging = member.isDiskHanging
-        let isTrusted = node.store.isTrusted
-        let canApply = isTrusted && !isDiskHanging && !member.node.applier.isInstalling
-        let passesBarrier = member.node.passesBarrier
-        let isListening = api.isListening
-        let isCertificateValid = certificate.isValid(at: WallClock.now)
-        // A read of the state blocks this listener if the disk has just begun to hang, so the usual case needs none.
-        let isKnownToServe = node.store.servingCache.isKnownToServe
-        let permission = canApply && !isKnownToServe ? try? node.store.permissions().serve : nil
-        let mayServe = isKnownToServe || permission?.isAllowed == true
-        let canServe =
-            passesBarrier && isCertificateValid && mayServe && canApply && isVoter && isListening
-            && member.node.clock.isPlausible && node.trail?.refusesCalls != true
+        let canServe = nodeHealth == .healthy
+        let permission = canApply && !node.store.servingCache.isKnownToServe ? try? node.store.permissions().serve : nil
         let verdict = member.node.clock.verdict
         let faults: KeyValuePairs<String, String?> = [
             "audit": node.trail.map { $0.isFailing && $0.recording.isOn } == true ? "failing" : nil,
             "clock": verdict.isContradicted ? verdict.rawValue : nil,
-            "disk": isDiskHanging ? "hangs" : nil,
-            "state": isTrusted ? nil : "untrusted",
-            "reads": passesBarrier ? nil : "failing",
-            "certificate": isListening && !isCertificateValid ? "invalid" : nil,
+            "disk": member.isDiskHanging ? "hangs" : nil,
+            "state": node.store.isTrusted ? nil : "untrusted",
+            "reads": member.node.passesBarrier ? nil : "failing",
+            "certificate": api.isListening && !certificate.isValid(at: WallClock.now) ? "invalid" : nil,
             "hold": permission?.hold?.description,
         ]
         let faultFields = faults.compactMap { name, value in value.map { #","\#(name)":"\#($0)""# } }.joined()
@@ -44,7 +46,7 @@ extension OpsPages {
     }
 
     /// The health as `systemctl status` shows it.
-    var statusLine: String { health.canServe ? "serving" : "unavailable; run 'conclave status'" }
+    var statusLine: String { nodeHealth == .healthy ? "serving" : "unavailable; run 'conclave status'" }
 
     func addClockMetrics(to page: inout MetricsPage) {
         page.add(

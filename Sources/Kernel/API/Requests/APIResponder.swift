@@ -23,7 +23,8 @@ internal import Telemetry
 /// Safe to use from any event loop.
 package final class APIResponder: Responder {
     private let router: Router
-    private let services: Services
+    let services: Services
+    let health: @Sendable () -> NodeHealth
     private let store: StateStore
     private let counters: RequestCounters
     private let mismatchLogger: SignatureMismatchLogger
@@ -35,16 +36,18 @@ package final class APIResponder: Responder {
     /// - Parameters:
     ///   - counters: The metrics in which every request is counted.
     ///   - knownHosts: The host names by which clients can reach this node, for log messages.
+    ///   - health: Must not block.
     ///   - logger: Gets one line per request, at debug level.
     ///   - verifier: Creates the signature verifier for a service, given its signing name.
     package init(
         services: Services, counters: RequestCounters? = nil, knownHosts: @escaping @Sendable () -> [String] = { [] },
-        logger: Logger,
+        health: @escaping @Sendable () -> NodeHealth = { .healthy }, logger: Logger,
         verifier: (String) -> RequestVerifier
     ) {
         let counters = counters ?? RequestCounters(services: services.offeredServices)
         router = Router(services, counters: counters, verifier: verifier)
         self.services = services
+        self.health = health
         store = services.state.store
         self.counters = counters
         mismatchLogger = SignatureMismatchLogger(knownHosts: knownHosts, logger: logger)
@@ -55,12 +58,14 @@ package final class APIResponder: Responder {
     /// resource. A write is answered once it is durable.
     package func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> PendingResponse {
         let exchange = Exchange(request)
+        request.connection.currentCall = exchange
         do throws(Refusal) {
             let endpoint = try router.route(request)
             exchange.endpoint = endpoint
             var call = try authenticate(request, for: endpoint, exchange, on: eventLoop)
             exchange.caller = call.principal
             exchange.staleRead = call.staleRead
+            if !endpoint.isSynchronousRead, !endpoint.operation.isReadOnly { call.state.exchange = exchange }
             if let recorder = services.recorder, recorder.trail.recording.isRecordingCalls {
                 exchange.audit = recorder.beginRecord(call, request)
                 call.state.audit = exchange.audit
@@ -231,7 +236,12 @@ package final class APIResponder: Responder {
     private func finish(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange, on eventLoop: any EventLoop)
         -> PendingResponse
     {
-        var result = store.isTrusted ? result : replacedWithDamageError(result)
+        var result = result
+        // While the state is not trusted, the operation may have ignored a failed read.
+        if let error = store.isTrusted ? exchange.overdueError : .stateDamaged {
+            if case .success(let body) = result { HTTPResponse(status: 200, body: body).wipe() }
+            result = .failure(error)
+        }
         if let failover = exchange.failover, case .json = exchange.format {
             result = result.map(failover.rewritingARNs).mapError(failover.explainingReplicaWrite)
         }
@@ -262,13 +272,6 @@ package final class APIResponder: Responder {
             if case .success(let body) = result { HTTPResponse(status: 200, body: body).wipe() }
             return response(.failure(APIError.auditUnavailable), exchange)
         }
-    }
-
-    /// Wipes a result and replaces it with a 503. Used while the state is not trusted, since the operation may have
-    /// ignored a failed read.
-    private func replacedWithDamageError(_ result: Result<ByteBuffer, any Error>) -> Result<ByteBuffer, any Error> {
-        if case .success(let body) = result { HTTPResponse(status: 200, body: body).wipe() }
-        return .failure(APIError.stateDamaged)
     }
 
     private func response(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange) -> HTTPResponse {

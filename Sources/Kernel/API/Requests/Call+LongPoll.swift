@@ -95,6 +95,7 @@ extension Call {
         var view = services.state.account(account, at: services.now(), on: eventLoop)
         view.isCurrent = state.isCurrent
         view.arrival = state.arrival
+        view.exchange = state.exchange
         view.audit = state.audit
         view.audit?.setTime(to: view.now.millisecondsSince1970)
         call.state = view

@@ -2,6 +2,8 @@ internal import Access
 internal import AuditRecords
 internal import HTTPServer
 internal import NIOCore
+internal import Requests
+internal import Synchronization
 
 /// Everything known about a request so far. Each step adds to it, until ``APIResponder`` finishes the request.
 ///
@@ -33,6 +35,10 @@ final class Exchange: @unchecked Sendable {
     @exclusivity(unchecked) var failover: FailoverContext?
     /// Whether any item of a failover call is a replica; nil until it has reached one.
     @exclusivity(unchecked) var isFromReplica: Bool?
+    /// The error that the client got while the call was still waiting. The audit record and the metrics show it too.
+    @exclusivity(unchecked) var overdueError: APIError?
+    /// Behind a lock, since a call may write from any thread.
+    let writes = Mutex<(latest: ProposalID?, areStopped: Bool)>((nil, false))
 
     init(_ request: borrowing HTTPRequest) {
         id = request.id

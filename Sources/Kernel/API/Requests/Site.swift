@@ -49,4 +49,10 @@ package final class SiteResponder: Responder {
     package func takesUpload(at path: RawSpan) -> Bool { api.takesUpload(at: path) }
 
     package func response(to failure: HTTPFailure) -> HTTPResponse { api.response(to: failure) }
+
+    package var isHealthy: Bool { api.isHealthy }
+
+    package func interrupt(_ call: (any ResponseOwner)?) { api.interrupt(call) }
+
+    package func response(toOverdue call: (any ResponseOwner)?) -> HTTPResponse? { api.response(toOverdue: call) }
 }

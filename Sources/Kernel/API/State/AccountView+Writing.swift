@@ -1,5 +1,6 @@
 internal import Keyring
 internal import NIOCore
+internal import Requests
 package import State
 internal import Telemetry
 
@@ -14,6 +15,9 @@ extension AccountView {
         var mutation = Mutation(
             account: owner ?? account, at: now, keyTerm: replicatedState.store.keyring.currentTerm, permit: permit,
             command: command)
+        if arrival != nil, exchange?.beginWrite(mutation.id) == false {
+            return .later(eventLoop.makeFailedFuture(StateFailure.log(.unavailable)))
+        }
         mutation.origin = audit.map(MutationOrigin.init)
         mutation.receivedAt = arrival?.timeoutStart
         let write = ProposedWrite(mutation: mutation, audit: audit, arrival: arrival, promise: eventLoop.makePromise())

@@ -22,4 +22,6 @@ package struct AccountView: Sendable {
     package var audit: AuditRecordBuilder?
     /// Limits how late the call may write. Nil for work that is harmless at any time.
     package var arrival: RequestArrival?
+    /// Set for an API call that may write. It stops the writes that have an ``arrival`` once the call is overdue.
+    var exchange: Exchange?
 }

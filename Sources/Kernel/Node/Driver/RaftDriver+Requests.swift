@@ -97,6 +97,14 @@ extension RaftDriver {
         proposeQueued()
     }
 
+    /// Gives up on a proposal before its deadline (`spec/raft.md` C14).
+    ///
+    /// - Parameter refusal: The failure to report if no attempt can be in a log.
+    func withdraw(_ id: ProposalID, _ refusal: ProposalFailure) {
+        guard book.command(of: id) != nil else { return }
+        book.fail(id, refusal, isInFlight: attempts.inFlight.contains(id))
+    }
+
     // MARK: Operator commands
 
     /// - Returns: The outcome; ``CommandResult/Outcome/unknown`` if the node stops.

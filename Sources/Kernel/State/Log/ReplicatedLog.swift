@@ -21,6 +21,9 @@ package protocol ReplicatedLog: Sendable {
     /// - Parameter completion: Called once for each, with its place among them.
     func propose(together mutations: [Mutation], completion: @escaping @Sendable (Int, Result<Outcome, ProposalFailure>) -> Void)
 
+    /// Stops trying to commit a proposal that still waits. Its completion fails with what is known about it.
+    func withdraw(_ id: ProposalID)
+
     /// Calls `completion` when everything that was acknowledged before this call has been applied here, so that a read which
     /// starts then is linearizable (Raft, section 8: ReadIndex).
     ///
@@ -39,6 +42,8 @@ extension ReplicatedLog {
     package func propose(together mutations: [Mutation], completion: @escaping @Sendable (Int, Result<Outcome, ProposalFailure>) -> Void) {
         for (place, mutation) in mutations.enumerated() { propose(mutation) { completion(place, $0) } }
     }
+
+    package func withdraw(_ id: ProposalID) {}
 
     package var stalenessMilliseconds: UInt64? { isReadableNow ? 0 : nil }
 }
