@@ -3,7 +3,7 @@ package import HTTPClient
 
 /// How long a client keeps trying after every node has failed once.
 package struct RetryPolicy: Sendable {
-    /// For a command that a person waits for: one round, and a short wait if it is throttled.
+    /// For a command that a person waits for: three attempts, and a short wait if it is throttled.
     package static let interactive = RetryPolicy(throttleTimeout: .seconds(3))
     /// For admin queries, whose many pages can exceed the caller's quota.
     package static let query = RetryPolicy(throttleTimeout: .seconds(60))
@@ -19,18 +19,20 @@ package struct RetryPolicy: Sendable {
         roundsMax: 5, firstDelay: .seconds(1), delayMax: .seconds(16), throttleTimeout: .seconds(3_600),
         reportsThrottling: true, throwsIfBusy: true)
     /// For a caller that has a retry loop of its own.
-    package static let once = RetryPolicy(throwsIfBusy: true)
+    package static let once = RetryPolicy(attemptsMin: 1, throwsIfBusy: true)
     /// For a caller that has a deadline of its own.
     package static let untilCancelled = RetryPolicy(
         roundsMax: .max, firstDelay: .milliseconds(100), throttleTimeout: .seconds(Int.max), throwsIfBusy: true)
 
-    /// A round tries each node once. Throttled rounds do not count.
+    /// A round tries each address of each endpoint once. Throttled rounds do not count.
     var roundsMax = 1
+    /// Further rounds are made until this many attempts have failed, since one endpoint may be a balancer for all nodes.
+    var attemptsMin = 3
     var firstDelay = Duration.milliseconds(200)
     var delayMax = Duration.seconds(1)
     /// The maximum total time that one request waits on rate limits.
     var throttleTimeout = Duration.zero
-    /// Whether there is another round if no node has responded at all.
+    /// Whether ``roundsMax`` applies if no node has responded at all.
     var retriesUnreachableNodes = true
     var reportsThrottling = false
     /// Whether a final server error or throttling response is thrown. If not, the caller gets it like any refusal.
@@ -44,6 +46,7 @@ package struct RetryPolicy: Sendable {
     package func run<Answer>(_ round: () async throws(ClientFailure) -> Answer) async throws(ClientFailure) -> Answer {
         var failedRounds = 0
         var throttledTime = Duration.zero
+        var earlierFailure: ClientFailure?
         while true {
             do throws(ClientFailure) { return try await round() } catch {
                 guard error.isRetryable, error.certificateError == nil, !error.isResponseTooLong else { throw error }
@@ -57,7 +60,10 @@ package struct RetryPolicy: Sendable {
                     guard throttledTime <= throttleTimeout else { throw error }
                 } else {
                     failedRounds += 1
-                    guard failedRounds < roundsMax, retriesUnreachableNodes || error.busy != nil else { throw error }
+                    let failure = error.following(earlierFailure)
+                    let hasRoundsLeft = failedRounds < roundsMax && (retriesUnreachableNodes || error.busy != nil)
+                    guard hasRoundsLeft || failure.attemptCount < attemptsMin else { throw failure }
+                    earlierFailure = failure
                     pause = delay(afterRound: failedRounds)
                 }
                 try? await Task.sleep(for: pause)

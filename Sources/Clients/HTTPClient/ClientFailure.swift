@@ -28,6 +28,8 @@ package struct ClientFailure: Error, CustomStringConvertible {
     package private(set) var isDNSChange = false
     /// The server error or throttling response that caused the failure, if one did.
     package private(set) var busy: (endpoint: APIEndpoint, response: ClientResponse)?
+    /// How many failed attempts this failure stands for.
+    package private(set) var attemptCount = 1
 
     package init(_ description: String, isRetryable: Bool = false) {
         self.description = description
@@ -64,6 +66,7 @@ package struct ClientFailure: Error, CustomStringConvertible {
     package init(all failures: [ClientFailure]) {
         self.init(failures.map(\.description).joined(separator: "; "), isRetryable: true)
         busy = failures.compactMap(\.busy).last
+        attemptCount = failures.reduce(0) { $0 + $1.attemptCount }
         if failures.allSatisfy({ $0.certificateError != nil }) { certificateError = failures.first?.certificateError }
     }
 
@@ -76,6 +79,15 @@ package struct ClientFailure: Error, CustomStringConvertible {
         let causes = (error as? NIOConnectionError)?.connectionErrors.map(\.error) ?? [error]
         isDNSChange = causes.contains { $0 is DNSChangeError }
         isConnectionLost = !isResponseTooLong && !(error is ResponseTimeoutError) && !isDNSChange
+    }
+
+    /// Returns the failure to report for this attempt and the earlier ones at the same request. A status 500 outranks
+    /// a later outage, since it says that a write may have taken effect.
+    package func following(_ earlier: ClientFailure?) -> ClientFailure {
+        guard let earlier else { return self }
+        var failure = isRetryable && earlier.busy?.response.status == 500 ? earlier : self
+        failure.attemptCount = earlier.attemptCount + attemptCount
+        return failure
     }
 
     /// Returns the same failure, with `context` prepended to its description.

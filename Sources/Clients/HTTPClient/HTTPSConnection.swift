@@ -15,6 +15,8 @@ package struct HTTPSConnection: Sendable {
     package let endpoint: APIEndpoint
     package let openedAt = NIODeadline.now()
     private let channel: any Channel
+    /// The address of the endpoint's name that the channel leads to; nil behind a proxy.
+    private let serverAddress: SocketAddress?
     /// Overrides the timeout that the connection was opened with.
     package var responseTimeout: TimeAmount?
     /// Whether requests ask a node for heartbeats, each of which restarts the response timeout.
@@ -90,9 +92,10 @@ package struct HTTPSConnection: Sendable {
         let address = endpoint.address
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let handshakeDone = loop.makePromise(of: Void.self)
+        var serverAddress: SocketAddress?
         do {
             // Add the handlers in the same event loop tick as the connect, before any data from the server is read.
-            let channel = try await dial(
+            let (channel, peer) = try await dial(
                 host, port: address.port, through: proxy, dnsPolicy: dnsPolicy, on: loop
             ).flatMapThrowing { channel in
                 let pipeline = channel.pipeline.syncOperations
@@ -107,11 +110,13 @@ package struct HTTPSConnection: Sendable {
                 // pipeline.
                 let tls = TLSHandler(session: try context.makeClientSession(to: .host(address.host)))
                 try pipeline.addHandler(tls, position: .before(try pipeline.handler(type: HTTPRequestEncoder.self)))
-                return channel
+                return (channel, channel.remoteAddress)
             }.get()
+            if proxy == nil { serverAddress = peer }
             try await handshakeDone.futureResult.get()
-            return HTTPSConnection(endpoint: endpoint, channel: channel)
+            return HTTPSConnection(endpoint: endpoint, channel: channel, serverAddress: serverAddress)
         } catch {
+            FailedAddresses.record(serverAddress, of: address.host, port: address.port)
             // If the connection failed, no handler exists to complete the promise.
             handshakeDone.fail(error)
             throw error
@@ -203,12 +208,21 @@ package struct HTTPSConnection: Sendable {
             acceptsHeartbeats: acceptsHeartbeats)
         channel.writeAndFlush(request).whenFailure { responsePromise.fail($0) }
         do {
-            return try await withTaskCancellationHandler {
+            let response = try await withTaskCancellationHandler {
                 try await responsePromise.futureResult.get()
             } onCancel: {
                 channel.close(promise: nil)
             }
-        } catch { throw ClientFailure(error, at: endpoint) }
+            if response.status >= 500 { recordFailure() }
+            return response
+        } catch {
+            if !Task.isCancelled { recordFailure() }
+            throw ClientFailure(error, at: endpoint)
+        }
+    }
+
+    private func recordFailure() {
+        FailedAddresses.record(serverAddress, of: endpoint.address.host, port: endpoint.address.port)
     }
 
     package func close() async {

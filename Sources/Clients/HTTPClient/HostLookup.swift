@@ -15,20 +15,25 @@ extension ClientBootstrap {
 ///
 /// Connections to the same server share a running lookup, so a name occupies at most one thread.
 private final class HostLookup: Resolver, Sendable {
-    private static let running = Mutex<[String: EventLoopFuture<[SocketAddress]>]>([:])
+    private typealias Addresses = [(address: SocketAddress, failedAt: NIODeadline)]
 
-    private let addresses: EventLoopFuture<[SocketAddress]>
+    /// NIO starts with IPv6 unless that answer is 50 ms late.
+    private static let failedIPv6Delay = TimeAmount.milliseconds(250)
+    private static let running = Mutex<[String: EventLoopFuture<Addresses>]>([:])
+
+    /// In the order of ``FailedAddresses``.
+    private let addresses: EventLoopFuture<Addresses>
 
     init(host: String, port: Int) {
         let key = "\(host) \(port)"
         addresses = Self.running.withLock { running in
             if let lookup = running[key] { return lookup }
-            let promise = MultiThreadedEventLoopGroup.singleton.any().makePromise(of: [SocketAddress].self)
+            let promise = MultiThreadedEventLoopGroup.singleton.any().makePromise(of: Addresses.self)
             running[key] = promise.futureResult
             DispatchQueue(label: "conclave.lookup").async {
                 let addresses = HostLookup.resolve(host, port: port)
                 HostLookup.running.withLock { $0[key] = nil }
-                promise.succeed(addresses)
+                promise.succeed(FailedAddresses.order(addresses, of: host, port: port))
             }
             return promise.futureResult
         }
@@ -42,8 +47,14 @@ private final class HostLookup: Resolver, Sendable {
 
     private func addresses(of family: NIOBSDSocket.ProtocolFamily) -> EventLoopFuture<[SocketAddress]> {
         // NIO asks on the connection's event loop, and expects the answer there.
-        addresses.hop(to: MultiThreadedEventLoopGroup.currentEventLoop ?? addresses.eventLoop)
-            .map { $0.filter { $0.protocol == family } }
+        let eventLoop = MultiThreadedEventLoopGroup.currentEventLoop ?? addresses.eventLoop
+        return addresses.hop(to: eventLoop).flatMap { all in
+            let matching = all.filter { $0.address.protocol == family }
+            guard family == .inet6, let best = matching.first, best.failedAt > all[0].failedAt else {
+                return eventLoop.makeSucceededFuture(matching.map(\.address))
+            }
+            return eventLoop.scheduleTask(in: Self.failedIPv6Delay) { matching.map(\.address) }.futureResult
+        }
     }
 
     /// Blocks the calling thread. Returns no address if the lookup fails.

@@ -38,7 +38,8 @@ struct LoginTarget {
         // system's authorities may replace it.
         let reliesOnSystem = caFile == nil && profile.cache != nil
         let hasCA = caFile.map { access($0, F_OK) == 0 } ?? false
-        (client, publicURL, trust) = try await nodes.firstResponse { endpoint async throws(ClientFailure) in
+        (client, publicURL, trust) = try await nodes.firstResponse(retrying: .interactive) {
+            endpoint async throws(ClientFailure) in
             try SignInClient.checkIsNotAWS(endpoint)
             let trust = try await ClusterTrust.establish(
                 with: endpoint, fingerprint: fingerprint,
@@ -60,7 +61,8 @@ struct LoginTarget {
         trust = ClusterTrust(caFile: try source.caFile())
         var tls = trust.tls
         if trust == .file(savedCAFile) { tls.unknownCAAdvice = ClusterTrust.currentLineAdvice }
-        (client, publicURL) = try await endpoints.firstResponse { endpoint async throws(ClientFailure) in
+        (client, publicURL) = try await endpoints.firstResponse(retrying: .interactive) {
+            endpoint async throws(ClientFailure) in
             let client = try SignInClient(endpoint, tls: tls)
             return (client, try await client.publicURL())
         }

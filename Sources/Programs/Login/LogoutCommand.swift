@@ -46,7 +46,7 @@ package struct LogoutCommand: AsyncParsableCommand {
         let caFile = try source.caFile()
         var failure: ClientFailure?
         do throws(ClientFailure) {
-            try await endpoints.firstResponse { endpoint async throws(ClientFailure) in
+            try await endpoints.firstResponse(retrying: .interactive) { endpoint async throws(ClientFailure) in
                 let signInClient = try SignInClient(endpoint, caFile: caFile)
                 try await signInClient.revoke(token)
                 // A cluster reports success even for an unknown token, so check that this cluster issued it.

@@ -155,7 +155,8 @@ def test_only_the_listeners_read_a_sockets_address():
     readers = {file.stem for file in (ROOT / "Sources").rglob("*.swift") if pattern.search(file.read_text())}
     api_port = {"HTTPServer", "HTTPConnectionHandler", "ProxyHeaderHandler", "TLSHandler"}
     peer_port = {"Array+Eviction", "JoinServerHandler", "RegionListener", "TransportCore+Listening"}
-    assert readers == api_port | peer_port
+    clients = {"HTTPSConnection"}
+    assert readers == api_port | peer_port | clients
 
 
 @LONG

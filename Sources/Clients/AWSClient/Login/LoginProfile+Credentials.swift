@@ -80,13 +80,21 @@ extension LoginProfile {
                 let signInClient = try? SignInClient(endpoint, caFile: caFile, responseTimeout: responseTimeout)
             else { continue }
             do throws(ClientFailure) {
-                if endpoint != ownEndpoints.first { try await signInClient.checkIssuer(token) }
+                if endpoint != ownEndpoints.first {
+                    try await endpoint.tryEachAddress { () async throws(ClientFailure) in
+                        try await signInClient.checkIssuer(token)
+                    }
+                }
             } catch {
                 failure = ClientFailure(
                     [failure, error].compactMap { $0?.description }.joined(separator: "; "), isRetryable: true)
                 continue
             }
-            do throws(ClientFailure) { return try await signInClient.renew(token) } catch {
+            do throws(ClientFailure) {
+                return try await endpoint.tryEachAddress { () async throws(ClientFailure) in
+                    try await signInClient.renew(token)
+                }
+            } catch {
                 guard error.isRetryable else { throw error }
                 failure = error
             }

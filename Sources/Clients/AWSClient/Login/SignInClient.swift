@@ -75,7 +75,8 @@ package struct SignInClient: Sendable {
     package func redeem(_ code: String, verifier: String, clientID: String, redirect: String) async throws -> Grant {
         let key = try ES256Key.generate()
         let now = WallClock.seconds
-        let answer = try await post("/v1/token", key: key) { json in
+        // A code works only once, so only the connection is retried.
+        let answer = try await post("/v1/token", key: key, connecting: .interactive) { json in
             json.member("clientId", clientID)
             json.member("grantType", "authorization_code")
             json.member("code", code)
@@ -103,8 +104,11 @@ package struct SignInClient: Sendable {
     /// Whether the cluster refuses the session's calls for a region. A standby accepts those for its primary, and a
     /// call that gets no answer is no refusal.
     package func refuses(_ token: LoginToken, region: String) async -> Bool {
-        let response = try? await sendWithRetry { connection async throws(ClientFailure) in
-            try await connection.query(APIClient.callerIdentityForm, of: "sts", as: token.credentials, region: region)
+        let response = try? await [endpoint].firstResponse(retrying: .interactive) { _ async throws(ClientFailure) in
+            try await sendWithRetry { connection async throws(ClientFailure) in
+                try await connection.query(
+                    APIClient.callerIdentityForm, of: "sts", as: token.credentials, region: region)
+            }
         }
         return response.map { 400..<500 ~= $0.status } ?? false
     }
@@ -121,10 +125,10 @@ package struct SignInClient: Sendable {
         ClientFailure("the answer of \(endpoint.url) holds no credentials")
     }
 
-    private func post(_ path: String, key: ES256Key, _ members: (inout JSONWriter) -> Void) async throws(ClientFailure)
-        -> JSONValue
-    {
-        let (status, answer) = try await sendWithRetry { connection async throws(ClientFailure) in
+    private func post(
+        _ path: String, key: ES256Key, connecting policy: RetryPolicy = .once, _ members: (inout JSONWriter) -> Void
+    ) async throws(ClientFailure) -> JSONValue {
+        let (status, answer) = try await sendWithRetry(connecting: policy) { connection async throws(ClientFailure) in
             var json = JSONWriter(capacity: 4_096)
             json.object(members)
             let proof = try Self.makeDPoPProof(of: key, for: endpoint.url + path, at: WallClock.seconds)
@@ -138,13 +142,18 @@ package struct SignInClient: Sendable {
     }
 
     /// Sends a request, retrying with backoff while the node throttles it.
+    ///
+    /// - Parameter policy: For a connection that cannot be opened.
     private func sendWithRetry(
+        connecting policy: RetryPolicy = .once,
         _ request: (HTTPSConnection) async throws(ClientFailure) -> ClientResponse
     ) async throws(ClientFailure) -> (status: Int, answer: JSONValue) {
         var schedule = RetrySchedule(nextRunAt: .now)
         var attempt = 1
         while true {
-            let connection = try await HTTPSConnection.open(endpoint, tls: tls, responseTimeout: responseTimeout)
+            let connection = try await policy.run { () async throws(ClientFailure) in
+                try await HTTPSConnection.open(endpoint, tls: tls, responseTimeout: responseTimeout)
+            }
             let result: Result<ClientResponse, ClientFailure>
             do throws(ClientFailure) { result = .success(try await request(connection)) } catch {
                 result = .failure(error)

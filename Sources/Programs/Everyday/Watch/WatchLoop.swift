@@ -29,7 +29,9 @@ struct WatchLoop: Sendable {
             WatchTargets(references, prefixes: prefixes, parameterPaths: paths), after: savedCursor,
             client: client, logger: logger)
         var page: ChangePage
-        do throws(ClientFailure) { page = try await watch.next() } catch {
+        do throws(ClientFailure) {
+            page = try await client.retryPolicy.run { () async throws(ClientFailure) in try await watch.next() }
+        } catch {
             throw addingHint(error, hasCursor: savedCursor != nil)
         }
         // On a first start there are no missed changes to report, so only save the cursor.
