@@ -250,8 +250,8 @@ class LoopbackNetwork:
     def refuse(self, links: Iterable[tuple[int, int]]) -> None:
         self._proxies.refuse(links)
 
-    def heal(self) -> None:
-        self._proxies.heal()
+    def heal(self, still_cut: Iterable[tuple[int, int]] = ()) -> None:
+        self._proxies.heal(still_cut)
 
     def remove(self) -> None:
         self._proxies.stop()

@@ -94,8 +94,8 @@ class LinkProxies:
                 self.refused_callers.add(link[0])
                 writer.close()
 
-    def heal(self) -> None:
-        self._cut, self._slow, self._refused = set(), set(), set()
+    def heal(self, still_cut: Iterable[tuple[int, int]] = ()) -> None:
+        self._cut, self._slow, self._refused = set(still_cut), set(), set()
         self.held, self.refused_callers = set(), set()
         self._loop.call_soon_threadsafe(self._wake)
 

@@ -14,6 +14,7 @@ from harness.disasters.ledger.health import (
     check_notified,
     check_revert_reported,
     check_revert_resumed,
+    check_survivor,
 )
 from harness.disasters.ledger.history import LATE_SECONDS, History
 from harness.disasters.ledger.records import (
@@ -321,6 +322,32 @@ def test_change_that_a_revert_has_lost_must_be_reported_and_named(history, fact,
     serve(history, "reverted", served)
     assert any(check_revert_reported("reverted", shipped, served, "revert")) != is_back
     assert any(check_revert_resumed(history, "reverted", shipped, [fact] * is_named)) != (is_back or is_named)
+
+
+@pytest.mark.parametrize(("fact", "value", "_"), CHANGES)
+@pytest.mark.parametrize("survivor", ["lags", "is current", "is ahead"])
+def test_survivor_lacks_only_what_it_neither_has_nor_has_replaced(history, fact, value, _, survivor):
+    history.record("a", {fact: value}, 1)
+    shipped = history.current("a")
+    history.record("a", {fact: "later"}, 2)
+    serve(
+        history, "recovered", START | {"lags": {}, "is current": {fact: value}, "is ahead": {fact: "later"}}[survivor]
+    )
+    lacking = history.lacking("recovered", shipped)
+    assert lacking == ({fact: value} if survivor == "lags" else {})
+    assert any(check_survivor("recovered", lacking)) == (survivor == "lags")
+
+
+@pytest.mark.parametrize(("fact", "value", "_"), CHANGES)
+@pytest.mark.parametrize("is_repeated", [False, True])
+def test_change_of_former_members_must_be_repeated(history, fact, value, _, is_repeated):
+    serve(history, "recovered", START)
+    history.record("a", {fact: value}, 1)
+    held = history.lacking("recovered", history.current("a"))
+    if is_repeated:
+        history.record("recovered", held, 2)
+    violations = list(check_revert_resumed(history, "recovered", held, [], "recover"))
+    assert [violation.causes for violation in violations] == ([] if is_repeated else [{"recover"}])
 
 
 def test_clone_may_only_cause_a_finding_on_the_backup():

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -14,7 +16,7 @@ from harness.disasters.expected import KNOWN_FAULTS, Expectations
 from harness.disasters.generator import generate
 from harness.disasters.ledger.records import ACCESS, VALUE, Check, Fact, Violation
 from harness.disasters.plans import named_losses
-from harness.disasters.script import GRAMMAR, Script
+from harness.disasters.script import GRAMMAR, OPTIONS, Script
 from harness.program import REPOSITORY
 from support.marks import LONG
 from support.release import previous_executable
@@ -66,7 +68,7 @@ def test_script_passes(script):
 @pytest.mark.old_fault
 @pytest.mark.parametrize(("release", "fault"), [(key, name) for key, faults in KNOWN_FAULTS.items() for name in faults])
 def test_script_shows_its_fault_in_its_release(release, fault):
-    executable = previous_executable({"0.10.0": "--0.10", "0.11.0": "--0.11"}[release])
+    executable = previous_executable({"0.10.0": "--0.10", "0.11.0": "--0.11", "0.12.0": "--last"}[release])
     (script,) = (script for script in SCRIPTS if script.stem == fault)
     missed = f"the expected failure {fault} did not occur"
     # Some faults need a copy to win a race with its original, which it usually does.
@@ -100,10 +102,14 @@ def test_every_known_fault_has_a_valid_script():
     assert all(valid >= faults.keys() for faults in KNOWN_FAULTS.values())
 
 
-def test_fault_of_0_11_0_excuses_nothing_beside_this_build():
-    violation = Violation(Check.VALUE_REVERTED, "item", "details", frozenset({"revert"}))
-    assert Expectations({"a": "0.11.0", "b": "0.11.0"}).name_of(violation)
-    assert not Expectations({"a": "0.12.0", "b": "0.11.0"}).name_of(violation)
+@pytest.mark.parametrize(
+    ("release", "check", "cause"),
+    [("0.11.0", Check.VALUE_REVERTED, "revert"), ("0.12.0", Check.MAJORITY_DISMISSED, "recover")],
+)
+def test_fault_of_a_later_release_excuses_nothing_beside_this_build(release, check, cause):
+    violation = Violation(check, "item", "details", frozenset({cause}))
+    assert Expectations({"a": release, "b": release}).name_of(violation)
+    assert not Expectations({"a": "0.13.0", "b": release}).name_of(violation)
 
 
 @pytest.mark.parametrize("release", KNOWN_FAULTS)
@@ -145,6 +151,25 @@ def test_seeds_repeat_and_draw_every_step():
     assert all(Script.parse(str(script)) == script for script in scripts)
     assert {step.name for script in scripts for step in script.steps} == GRAMMAR.keys() - {"await"}
     assert {len(script.sizes) for script in scripts} == {2, 3}
+
+
+@pytest.mark.parametrize("command", ["recover", "salvage"])
+def test_seeds_draw_each_fate_of_the_other_nodes_with_and_without_a_lag(command):
+    drawn = set()
+    for seed in range(300):
+        steps = generate(seed, 20).steps
+        for index, step in enumerate(steps):
+            if step.name == command:
+                drawn.add((step["others"], any(earlier.name == "kill" for earlier in steps[:index][-7:])))
+    assert drawn == set(product(OPTIONS["others"][0].split("|"), (False, True)))
+
+
+def test_manual_names_seeds_that_draw_the_steps_of_their_faults():
+    rows = re.findall(
+        r"`--seed (\d+) --steps (\d+)` \| `([a-z]+)`", (REPOSITORY / "docs/develop/disasters.md").read_text()
+    )
+    assert len(rows) == 6
+    assert all(name in {step.name for step in generate(int(seed), int(count)).steps} for seed, count, name in rows)
 
 
 @pytest.mark.parametrize(
@@ -205,4 +230,4 @@ def test_pair_counts_only_while_a_fault_with_an_effect_is_in_force():
     coverage.in_force.clear()
     coverage.command_ran("rejoin", 0)
     assert set(coverage.pairs) == {("promote", "cut"), ("promote", "interrupt"), ("rejoin", "none")}
-    assert "2 of 126 pairs" in str(coverage)
+    assert "2 of 176 pairs" in str(coverage)

@@ -8,6 +8,8 @@
 | `workload`, `reader` | the calls of clients, and reading what a cluster serves |
 | `faults`, `damage` | faults of processes, links and clocks, and faults in files |
 | `machines` | disk images, reverts and clones |
+| `survivors` | `cluster recover`, a salvage, and the return of the nodes that they gave up |
+| `rescue` | what the operator saves from those nodes |
 | `all_clears` | what a healthy node and a green cluster promise to an application |
 | `commands`, `restores` | the commands that the operator decides to run |
 | `advice` | the fixes that `status` prints |

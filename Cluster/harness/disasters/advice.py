@@ -18,6 +18,7 @@ from .commands import switch_over_to
 from .ledger.health import check_fixes, check_notified, refused_region
 from .ledger.records import ACCESS, PARAMETERS, VALUE, Fact, Recovery, Violation
 from .reader import item_named
+from .rescue import rescue
 from .script import ROLES, NotApplicable, Step
 from .site import Finding, Result, Site
 from .workload import Workload
@@ -33,6 +34,7 @@ STEP_FINDINGS = {
     "resume": (
         "cluster-is-copy",
         "cluster-reverted",
+        "former-members-returned",
         "region-paused",
         "rotation-paused",
         "rotation-dormant",
@@ -75,6 +77,8 @@ class Operator:
             self.recover(step)
             return None
         if step["mode"] == "keep-restored":
+            if not self._rescue_before_resume(site):
+                raise NotApplicable("the rescue must come first")
             return recoveries.resume_cluster(world, site, ["--keep-restored"], interrupt).summary
         if site.lost_by_revert is not None or site.region in world.regions_with_removals:
             raise NotApplicable("after a revert, the operator uses `operator resume`")
@@ -129,12 +133,19 @@ class Operator:
             # An earlier fix may have ended this finding too.
             if has_acted and commands and not _lasts(site, finding):
                 continue
+            if "conclave operator resume" in finding.advice and not self._rescue_before_resume(place):
+                continue
             self._last_runs[key] = time.time()
             self._do_manual_part(place, finding)
             for command in commands:
                 shown = " ".join(without_data_directory(command))
                 world.say(f"  {finding.code} in {site}: {place}$ {shown} {self._run(place, command, interrupt)}")
                 has_acted = True
+
+    def _rescue_before_resume(self, site: Site) -> bool:
+        """Returns whether the cluster may be resumed, which also ends the finding about its former members."""
+        is_advised = site.returned and "former-members-returned" in site.finding_codes()
+        return not is_advised or rescue(self._world, self._workload, site)
 
     def _place(self, site: Site, finding: Finding) -> Site:
         """Returns the cluster in which the fix is to be run."""
@@ -150,6 +161,9 @@ class Operator:
         """Answers the questions that a finding leaves to a person."""
         world = self._world
         text = f"{finding.text} {finding.advice}"
+        # A backup or a region that does not answer will return, so the operator does not give up the comparison.
+        if finding.code == "recovery-unchecked":
+            return False
         # `operator resume` itself asks whether the original is gone.
         if re.search(r"original (cluster )?is gone|conclave operator resume", text):
             return site is not world.copy
@@ -170,6 +184,8 @@ class Operator:
             finding.code == "rotation-lockout" and "conclave rotation check" in finding.advice
         ):
             self.check_login(site, has_finding=True)
+        elif finding.code == "region-original-returned":
+            rescue(world, self._workload, world.in_region(finding.subject.split()[-1]))
         elif finding.code == "region-unreachable" and "belongs to another cluster" in finding.text:
             self._pair_again(site, finding)
         elif finding.code.endswith("-replica-orphaned") and site is not world.copy:

@@ -5,10 +5,13 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass, field
 
-COMMANDS = ("switch-over", "promote", "rejoin", "restore", "practice", "resume", "compare", "undo", "rotate-keys")
+COMMANDS = (
+    *("switch-over", "promote", "rejoin", "restore", "recover", "salvage"),
+    *("practice", "resume", "compare", "undo", "rotate-keys"),
+)
 FAULTS = (
-    *("kill", "pause", "stall", "cut", "block", "skew", "jump"),
-    *("damage", "lose", "truncate", "destroy", "revert", "clone", "interrupt"),
+    *("kill", "pause", "stall", "cut", "block", "skew", "jump", "split"),
+    *("damage", "lose", "truncate", "unmount", "destroy", "revert", "clone", "interrupt"),
 )
 
 

@@ -83,7 +83,16 @@ _FAULTS_OF_0_11 = {
         Symptom(Check.HEALTHY_NODE_FAILS, None, "certificate is not yet valid"),
     ],
 }
-KNOWN_FAULTS = {"0.10.0": _FAULTS_OF_0_10, "0.11.0": _FAULTS_OF_0_11}
+_FAULTS_OF_0_12 = {
+    "recover-drops-what-the-backup-has": [
+        Symptom(Check.REVERT_NOT_REPORTED, "recover"),
+        Symptom(Check.REVERT_LOSS_UNLISTED, "recover"),
+    ],
+    "recover-dismisses-living-majority": [Symptom(Check.MAJORITY_DISMISSED, "recover")],
+    "salvage-drops-what-the-backup-has": [Symptom(Check.REVERT_LOSS_UNLISTED, "salvage")],
+    "resumed-copy-ships-unreported": [Symptom(Check.RESUMED_COPY_NOT_REPORTED, "copy-resume")],
+}
+KNOWN_FAULTS = {"0.10.0": _FAULTS_OF_0_10, "0.11.0": _FAULTS_OF_0_11, "0.12.0": _FAULTS_OF_0_12}
 
 
 class Expectations:
@@ -98,8 +107,8 @@ class Expectations:
             name
             for region, version in self._versions.items()
             if not violation.culprit or violation.culprit.startswith(region)
-            # A mixed run spares 0.11.0 the steps that show its faults.
-            if not (self._is_mixed and version == "0.11.0")
+            # A mixed run spares later releases the steps that show their faults.
+            if not self._is_mixed or version == "0.10.0"
             for name, symptoms in KNOWN_FAULTS.get(version, {}).items()
             if any(symptom.matches(violation) for symptom in symptoms)
         )

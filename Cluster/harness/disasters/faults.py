@@ -15,7 +15,7 @@ from ..system import HarnessError, wait_for
 from .all_clears import judge_blocked_node, report_false_all_clears
 from .ledger.history import LATE_SECONDS
 from .ledger.records import DAY_SECONDS, PASSWORD, VALUE, ClockError
-from .restores import is_shipped, promise_of
+from .restores import await_shipping, is_shipped, promise_of
 from .script import NotApplicable, Step
 from .site import TIMEOUT_SECONDS, SiteNode
 from .workload import Workload
@@ -76,6 +76,20 @@ class Faults:
         world.cut_off.add(site.region)
         self._cut_at = time.time()
 
+    def unmount(self, step: Step) -> None:
+        """Makes the backup unreachable for a region's nodes, once they have shipped what they have."""
+        world = self._world
+        site = world.serving(step.target)
+        changes = world.own_changes(site)
+        if site.region in world.unmounted or not await_shipping(site):
+            raise NotApplicable(f"{site} ships no backup")
+        site.set_mounted(False)
+        if site.operate("operator", "snapshot", "list").json.get("ranges"):
+            raise HarnessError(f"the unmount had no effect: {site} still reads its backup")
+        world.unmounted.add(site.region)
+        site.shipped_before_unmount = changes
+        site.backup_faults["unmount"] = time.time()
+
     def block(self, step: Step) -> None:
         """Refuses the connections that one node opens, as a wrong firewall rule does. Others still reach it."""
         world = self._world
@@ -117,7 +131,10 @@ class Faults:
         self._world.history.clock_errors[site.name].append(error)
 
     def heal(self, _: Step | None = None) -> None:
-        """Ends all of these faults but a destruction, and starts what the operator has stopped."""
+        """Ends all of these faults but a destruction, and starts what the operator has stopped.
+
+        Nodes that a recovery has given up stay away until the step `return`.
+        """
         world = self._world
         time.sleep(max(0, self._stalled_until - time.monotonic()))
         if world.cut_off:
@@ -128,8 +145,10 @@ class Faults:
             with site.judge.fault():
                 for node in site.nodes:
                     node.is_blocked = False
-        world.shared.network.heal()
+        world.shared.network.heal(still_cut=world.former_links)
         world.cut_off.clear()
+        while world.unmounted:
+            world.in_region(world.unmounted.pop()).set_mounted(True)
         sites = [site for site in world.production if not site.is_destroyed]
         for node in (node for site in sites for node in site.nodes):
             node.resume()
@@ -141,7 +160,7 @@ class Faults:
         while self._skewed:
             if (node := self._skewed.pop()).is_running:
                 _set_clocks([node], 0)
-        world.coverage.in_force -= {"kill", "pause", "stall", "cut", "block", "skew"}
+        world.coverage.in_force -= {"kill", "pause", "stall", "cut", "block", "skew", "unmount"}
 
     def _confirm_cut(self) -> None:
         """Confirms that the cut has stopped a message, and that no value written since has crossed it."""

@@ -17,6 +17,8 @@ ENABLED = {
 }
 # These have a random stream of their own, so that they do not change the script of a seed that enables none of them.
 MACHINE_FAULTS_ENABLED = {"revert": 0.55, "clone": 0.3, "block": 0.6, "jump": 0.3}
+# The same holds for these, which give a region three nodes.
+LONE_SURVIVORS_ENABLED = {"recover": 0.45, "salvage": 0.25}
 CALL_WEIGHTS = {
     "put": 8,
     "delete": 1,
@@ -46,6 +48,11 @@ class Generator:
         self._disabled = {name for name, chance in ENABLED.items() if self._random.random() > chance}
         self._machine_random = random.Random(f"vm {seed}")
         self._disabled |= {name for name, p in MACHINE_FAULTS_ENABLED.items() if self._machine_random.random() > p}
+        self._split_random = random.Random(f"{seed} split")
+        self._disabled |= {name for name, p in LONE_SURVIVORS_ENABLED.items() if self._split_random.random() > p}
+        if LONE_SURVIVORS_ENABLED.keys() - self._disabled:
+            large = self._split_random.choice((0, 0, 0, 1))
+            self.sizes = tuple(3 if index == large else size for index, size in enumerate(self.sizes))
         self._roles = ROLES[: len(self.sizes)]
         # By role, whether its cluster has a "spare" node, an "image", and has had a "jump".
         self._traits = {role: {"spare"} if size > 1 else set() for role, size in zip(self._roles, self.sizes)}
@@ -70,12 +77,46 @@ class Generator:
         names = [name for name in weights if name not in self._disabled]
         (name,) = self._random.choices(names, [weights[name] / (1 + self._counts[name] / 2) for name in names])
         self._counts.update([] if is_call else [name])
-        options = [f"{key}={value}" for key in GRAMMAR[name][1].split() if (value := self._option(name, key))]
-        step = Step.parse(" ".join([name, self._target(name), *options]))
-        steps = [*self._preparations(step), step]
+        step = self._step(name)
+        steps = self._around_survivor(step) if name in LONE_SURVIVORS_ENABLED else [*self._preparations(step), step]
         for drawn in steps:
             self._track(drawn)
         return steps + (self._restarts() if name == "settle" else [])
+
+    def _step(self, name: str) -> Step:
+        options = [f"{key}={value}" for key in GRAMMAR[name][1].split() if (value := self._option(name, key))]
+        return Step.parse(" ".join([name, self._target(name), *options]))
+
+    def _calls(self, role: str, count: int) -> list[Step]:
+        """Returns calls to one cluster. The former members have no runner."""
+        names = [
+            name for name in CALL_WEIGHTS if name not in self._disabled and (role != "former" or "rotat" not in name)
+        ]
+        drawn = map(self._step, self._random.choices(names, [CALL_WEIGHTS[name] for name in names], k=count))
+        return [Step.parse(f"{step} in={role}") for step in drawn]
+
+    def _around_survivor(self, step: Step) -> list[Step]:
+        """Decides who has the calls that the survivor lacks, and what happens until the other nodes return."""
+        draw, role = self._random, step.target
+        has_others = "spare" in self._traits[role]
+        steps = [Step("settle")] if self._due else [Step("heal")] * bool(self._faults)
+        if has_others and draw.random() < 0.8:
+            steps.append(Step("kill", role, {"node": draw.choice(("leader", "follower"))}))
+        # A call after `cut` reaches no other region, and one after `unmount` no backup.
+        outages = [Step(name, role) for name, chance in (("cut", 0.5), ("unmount", 0.35)) if draw.random() < chance]
+        before = [*outages, *self._calls("primary", draw.randint(1, 4))]
+        steps += [*draw.sample(before, len(before)), step, *self._calls("primary", draw.randint(0, 2))]
+        ending = [Step("heal")] * bool(outages)
+        if not has_others or step["others"] == "destroyed":
+            return steps + ending
+        if step["others"] == "cut" and role == "primary":
+            steps += [
+                *self._calls("former", draw.randint(1, 3)),
+                Step("delete-key", self._target("delete-key"), {"in": "former"}),
+            ]
+        if step.name == "salvage" or draw.random() < 0.4:
+            return [*steps, *ending, Step("resume"), Step("return")]
+        return steps + draw.sample([*ending, Step("return")], len(ending) + 1)
 
     def _preparations(self, step: Step) -> list[Step]:
         """A clone starts beside a green cluster, from an older image or a current one."""
@@ -96,9 +137,12 @@ class Generator:
             role
             for role, traits in self._traits.items()
             if not self._has("kill", "pause", "block", "destroy", role=role)
-            and {"revert": "image" in traits, "block": "spare" in traits, "clone": "spare" not in traits}.get(
-                name, True
-            )
+            and {
+                "revert": "image" in traits,
+                "block": "spare" in traits,
+                "recover": "spare" in traits,
+                "clone": "spare" not in traits,
+            }.get(name, True)
         ]
 
     def final_checks(self) -> list[Step]:
@@ -116,6 +160,9 @@ class Generator:
         is_disrupted = self._has("kill", "pause", "cut", "destroy")
         needs_image = "revert" not in self._disabled and not self._candidates("revert") and "resume" not in self._due
         machines = {"image": 25 * needs_image, "revert": 12, "block": 8, "jump": 5, "clone": 0 if is_disrupted else 5}
+        if not self._has("destroy"):
+            has_spare = bool(self._candidates("recover"))
+            machines |= {"recover": 30, "salvage": 20 if has_spare else 2}
         return {
             **{name: weight for name, weight in machines.items() if self._candidates(name)},
             **dict.fromkeys(("kill", "pause", "skew", "damage", "lose", "truncate", "rotate-keys"), 2),
@@ -149,8 +196,8 @@ class Generator:
             return choose(self._moments[-3:] + ([] if name == "undo" else ["latest"]))
         if name in ("switch-over", "promote"):
             return choose(self._roles[1:])
-        if name in ("image", *MACHINE_FAULTS_ENABLED):
-            roles = self._candidates(name)
+        if name in ("image", *MACHINE_FAULTS_ENABLED, *LONE_SURVIVORS_ENABLED):
+            roles = (name == "salvage" and self._candidates("recover")) or self._candidates(name)
             return choose([roles[0], *roles])
         if name == "follow":
             return choose(("copy", "copy", "")) if self._has_copy else ""
@@ -164,8 +211,12 @@ class Generator:
             return choose(["primary"] * 12 + others)
         if key == "in":
             return self._role()
+        if (name, key) == ("resume-copy", "links"):
+            return self._split_random.choice(("up", "down"))
         if key == "node" and 3 not in self.sizes:
             return ""
+        if key == "node" and name in LONE_SURVIVORS_ENABLED:
+            return choose(("leader", "follower"))
         if key == "node" and name == "revert":
             return choose(("leader", "follower", "all", "all"))
         if key == "node":
@@ -176,6 +227,8 @@ class Generator:
                 "seconds": ["20", "120", "240"],
                 "days": ["2", "40", "365", "365"],
                 "links": ["up", "down"],
+                "others": ["destroyed", "destroyed", "killed", "frozen", "cut", "cut", "cut"],
+                "log": ["kept", "kept", "lost"],
                 "position": [str(percent) for percent in range(100)],
                 "prefix": ["", "", "", "app/p"],
                 "address": ["same", "new"],
@@ -202,6 +255,13 @@ class Generator:
             swapped = {"primary": step.target, step.target: "primary"}
             self._faults = {(name, swapped.get(role, role)) for name, role in self._faults}
             self._due |= {"rejoin", "resume"}
+        elif step.name in LONE_SURVIVORS_ENABLED:
+            self._faults.discard(("kill", step.target))
+            self._due.add("resume")
+        elif step.name == "return" and not self._has_moved:
+            self._due.add("resume")
+        elif step.name == "resume-copy" and step["links"] == "down":
+            self._has_copy = False
         elif step.name == "practice":
             self._has_copy = True
         elif step.name == "settle":
@@ -212,7 +272,7 @@ class Generator:
         traits = self._traits
         if step.name in ("image", "jump"):
             traits[step.target].add(step.name)
-        elif step.name == "destroy":
+        elif step.name in ("destroy", *LONE_SURVIVORS_ENABLED):
             traits[step.target].clear()
         elif step.name in ("switch-over", "promote"):
             traits["primary"], traits[step.target] = traits[step.target], traits["primary"]

@@ -67,7 +67,7 @@ def _revert_node(world: World, site: Site, node: SiteNode) -> None:
         with site.judge.fault():
             site.program.remove(site.node.data, member)
             shutil.rmtree(node.data)
-            node.start(join=[site.node.peer_address], token=site.program.token(site.node.data))
+            node.join(site.node)
             site.wait_until_serving()
         world.regions_with_removals.add(site.region)
         site.imaged_state = {}

@@ -51,7 +51,7 @@ def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interr
     if site.lost_by_revert and results[-1].status == 0 and site is world.primary:
         plans = [[r.json.get("newer_backup"), [row["lost"] for row in r.json.get("regions", [])]] for r in results]
         named = set(named_losses(plans))
-        world.report(check_revert_resumed(world.history, site.name, site.lost_by_revert, named), site)
+        world.report(check_revert_resumed(world.history, site.name, site.lost_by_revert, named, site.origin), site)
     site.lost_by_revert = None
     return results[-1]
 

@@ -29,6 +29,18 @@ def is_shipped(site: Site) -> bool:
     return bool(site.operate("operator", "snapshot", "schedule").json.get("lag", {}).get("seconds") == 0)
 
 
+def await_shipping(site: Site) -> bool:
+    """Whether the backup gets all earlier calls. Under a fault, the cluster's own entries may never let the lag end."""
+    began = time.monotonic()
+
+    def has_caught_up() -> bool:
+        waited = time.monotonic() - began
+        lag = site.operate("operator", "snapshot", "schedule").json.get("lag", {}).get("seconds")
+        return lag is not None and (lag == 0 or lag + 1 < waited)
+
+    return holds_within(SHIPPING_SECONDS, has_caught_up, every=1)
+
+
 def restore(world: World, step: Step) -> str:
     """Replaces the destroyed cluster. If the command refuses, tries the latest state, and then each snapshot alone."""
     lost = next((site for site in world.production if site.is_destroyed), None)
@@ -46,7 +58,7 @@ def restore(world: World, step: Step) -> str:
         practised = tuple(world.series_of_copies())
         files = [file for file in sorted(site.backup.glob("*.snapshot")) if not file.name.startswith(practised)]
         attempts = [(file, options) for file in reversed(files) for options in (["--at", "latest"], [])]
-        results = (_run(site, file, options) for file, options in attempts)
+        results = (run_restore(site, file, options) for file, options in attempts)
         fallback = next((other for other in results if other.status == 0), None)
         if fallback is None:
             if "lost-file" not in original.backup_faults:
@@ -101,26 +113,26 @@ def promise_of(world: World, site: Site, seconds: float) -> BackupPromise | None
 def _restore_moment(world: World, site: Site, original: Site, step: Step) -> Result:
     moment = world.moments.get(step.target)
     options = ["--at", format_time(moment.time) if moment else "latest"]
-    result = _run(site, site.backup, options, int(step["interrupt"]))
+    result = run_restore(site, site.backup, options, int(step["interrupt"]))
     world.coverage.command_ran(step.name, result.status)
     if result.was_killed:
-        result = _run(site, site.backup, options)
+        result = run_restore(site, site.backup, options)
         if result.status and str(site.node.data) in result.stderr:
             world.say(f"  the repeated restore refuses: {result.summary}")
             if not re.search("delete|remove|empty", result.stderr):
                 world.report([Violation(Check.COMMAND_REFUSED, "restore", result.summary, frozenset(["interrupt"]))])
             shutil.rmtree(site.node.data)
-            result = _run(site, site.backup, options)
+            result = run_restore(site, site.backup, options)
     if result.status and "name the snapshot" in result.stderr:
         # The backup has several series, and the operator knows which are the original's.
         files = [file for series in original.series for file in sorted(site.backup.glob(f"{series}-*.snapshot"))]
         for file in reversed(files):
-            if (result := _run(site, file, options)).status == 0:
+            if (result := run_restore(site, file, options)).status == 0:
                 break
     return result
 
 
-def _run(site: Site, source: Path, options: list[str], interrupt: int = 0) -> Result:
+def run_restore(site: Site, source: Path, options: list[str], interrupt: int = 0) -> Result:
     """An interruption comes when the data directory has `interrupt` entries."""
     node = site.node
     return site.operate(

@@ -15,7 +15,7 @@ from .. import clock
 from ..network import LoopbackNetwork
 from ..program import Program
 from ..system import HarnessError
-from . import all_clears, commands, machines, recoveries, restores, succession
+from . import all_clears, commands, machines, recoveries, restores, succession, survivors
 from .advice import Operator
 from .coverage import FAULTS
 from .damage import damage_backup, damage_node
@@ -32,7 +32,7 @@ from .world import REGIONS, World
 # After these steps, the ledger reads every region.
 OBSERVED_STEPS = (
     *("switch-over", "promote", "restore", "follow", "restart"),
-    *("destroy", "return", "revert", "clone", "jump", "heal"),
+    *("destroy", "return", "revert", "clone", "jump", "heal", "recover", "salvage"),
 )
 
 
@@ -143,20 +143,29 @@ def _actions(world: World, workload: Workload) -> dict[str, Callable[[Step], str
         "damage": partial(damage_node, world),
         "lose": partial(damage_backup, world),
         "truncate": partial(damage_backup, world),
+        "unmount": faults.unmount,
         "destroy": faults.destroy,
         "image": partial(machines.take_images, world),
         "revert": partial(machines.revert, world),
         "clone": partial(machines.clone, world, workload),
         "restart": partial(all_clears.restart, world),
-        "return": partial(succession.return_original, world),
+        "return": lambda step: (
+            survivors.return_former_members(world) if world.former else succession.return_original(world, step)
+        ),
         "heal": faults.heal,
         "switch-over": partial(commands.switch_over, world),
         "promote": partial(commands.promote, world),
         "rejoin": operator.recover,
         "restore": partial(restores.restore, world),
+        "recover": partial(survivors.go_on_alone, world),
+        "salvage": partial(survivors.go_on_alone, world),
         "practice": partial(restores.practice, world),
         "resume": operator.resume,
-        "resume-copy": partial(succession.resume_copy, world),
+        "resume-copy": lambda step: (
+            succession.resume_copy(world, step)
+            if step["links"] == "up"
+            else succession.resume_isolated_copy(world, partial(operator.follow, Step("follow")))
+        ),
         "schedule-copy": lambda _: recoveries.schedule_backups(world.serving("copy")).summary,
         "undo": partial(commands.undo, world),
         "rotate-keys": partial(commands.rotate_keys, world),

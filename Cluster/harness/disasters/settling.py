@@ -7,11 +7,12 @@ import time
 from .advice import Operator
 from .all_clears import judge_green_regions
 from .faults import Faults
-from .ledger.health import check_green_regions, lasting_finding
+from .ledger.health import check_green_regions, check_revert_resumed, lasting_finding
 from .ledger.records import LOGIN, Violation
 from .restores import restore
 from .script import CannotContinue, Step
 from .site import Finding, Site
+from .survivors import may_return, return_former_members
 from .world import GRACE_SECONDS, World
 
 POLL_SECONDS = 2
@@ -27,6 +28,27 @@ def settle(world: World, faults: Faults, operator: Operator) -> None:
     faults.heal()
     if any(site.is_destroyed for site in world.production):
         restore(world, Step("restore", "latest"))
+    if world.former and not may_return(world):
+        _follow_until_green(world, operator)
+    if world.former:
+        return_former_members(world)
+    _follow_until_green(world, operator)
+    operator.check_login(world.primary, has_finding=False)
+    judge_green_regions(world)
+    for site in world.production:
+        if site.origin and site.lost_by_revert:
+            # No resume has named these losses.
+            world.report(check_revert_resumed(world.history, site.name, site.lost_by_revert, (), site.origin), site)
+        site.lost_by_revert = None
+    world.history.recoveries.clear()
+    world.rotations.risks.clear()
+    world.superseded.clear()
+    world.rolled_back.clear()
+    world.has_unfinished_switch_over = False
+    world.coverage.in_force.clear()
+
+
+def _follow_until_green(world: World, operator: Operator) -> None:
     operator.forget_fixes()
     started = changed = time.monotonic()
     previous: set[tuple[Site, str]] = set()
@@ -48,16 +70,6 @@ def settle(world: World, faults: Faults, operator: Operator) -> None:
             raise CannotContinue("the regions do not settle")
         operator.fix(findings)
         time.sleep(POLL_SECONDS)
-    operator.check_login(world.primary, has_finding=False)
-    judge_green_regions(world)
-    world.history.recoveries.clear()
-    world.rotations.risks.clear()
-    for site in world.production:
-        site.lost_by_revert = None
-    world.superseded.clear()
-    world.rolled_back.clear()
-    world.has_unfinished_switch_over = False
-    world.coverage.in_force.clear()
 
 
 def _violations(world: World, findings: list[tuple[Site, Finding]]) -> list[Violation]:

@@ -53,7 +53,7 @@ def _start_nodes(world: World) -> None:
         first, *others = site.nodes
         first.wait_until_serving(TIMEOUT_SECONDS)
         for node in others:
-            node.start(join=[first.peer_address], token=site.program.token(first.data))
+            node.join(first)
             node.wait_until_serving(TIMEOUT_SECONDS)
     for site in world.production:
         site.wait_until_healthy()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -31,7 +32,7 @@ from ..node import HEALTH_SECONDS, Node
 from ..program import Program
 from ..sessions import new_client
 from ..system import plain_environment, run, wait_for
-from .ledger.records import LOGIN, Recovery, State
+from .ledger.records import LOGIN, Changes, Recovery, State
 from .script import NotApplicable
 
 TIMEOUT_SECONDS = 120
@@ -102,7 +103,7 @@ class SiteNode(Node):
         folder = site.folder / f"node-{slot}"
         folder.mkdir(parents=True)
         clock = Clock(folder / "clock", is_true=not shared.has_fake_clocks)
-        options = ["--short-schedules", "true", "--event-loops", "1", "--snapshot-directory", str(site.backup)]
+        options = ["--short-schedules", "true", "--event-loops", "1", "--snapshot-directory", str(site.mount)]
         super().__init__(slot, folder, site.program, shared.network, addresses, PlainDisk(folder), clock, options)
         self.region = site.region
         self.endpoint = f"https://{addresses.api}"
@@ -111,6 +112,7 @@ class SiteNode(Node):
         # Whether the connections that the node opens are refused.
         self.is_blocked = False
         self._judge = site.judge
+        self._seal_key = site.seal_key
         self._keys = shared.keys
         self._application_settings = shared.application_settings
         self._clients: dict[tuple[str, str, bool], Any] = {}
@@ -185,6 +187,12 @@ class SiteNode(Node):
             AWS_EC2_METADATA_DISABLED="true",
         )
 
+    def join(self, member: SiteNode) -> None:
+        """Starts as a new member. It gets the region's seal key, so that any node's files and snapshots open with that."""
+        self.data.mkdir(mode=0o700)
+        shutil.copy(self._seal_key, self.data / "seal.key")
+        self.start(join=[member.peer_address], token=self.program.token(member.data))
+
     def restart(self) -> None:
         self.kill()
         # libfaketime breaks the timers of a process that starts with its clock ahead.
@@ -201,6 +209,10 @@ class Site(NodeGroup[SiteNode]):
         # A restored cluster has the configuration of its original, and so the same place for backups.
         self.backup = shared.folder / f"{region}-backup"
         self.backup.mkdir(exist_ok=True)
+        # The nodes reach the backup through this link, which the step `unmount` breaks.
+        self.mount = shared.folder / f"{region}-mount"
+        if not self.mount.is_symlink():
+            self.set_mounted(True)
         self.seal_key = shared.folder / f"{region}-seal.key"
         self.judge = HealthJudge()
         self.nodes = [SiteNode(self, slot, node_addresses, shared) for slot, node_addresses in addresses.items()]
@@ -215,6 +227,12 @@ class Site(NodeGroup[SiteNode]):
         self.imaged_recoveries: list[Recovery] = []
         # Its own changes that only the backup and other regions still have. None unless it awaits a revert's recovery.
         self.lost_by_revert: State | None = None
+        # The command that made it from one node of another cluster: "recover", "salvage", or none.
+        self.origin = ""
+        # The other nodes of that cluster, from their return until the operator stops them.
+        self.returned: Site | None = None
+        # Its own changes that it served and had shipped when its backup became unreachable.
+        self.shipped_before_unmount: Changes = {}
         # When each fault that affects the backup last struck.
         self.backup_faults: dict[str, float] = {}
         self._shared = shared
@@ -284,6 +302,9 @@ class Site(NodeGroup[SiteNode]):
         """Kills the nodes and the runner."""
         for node in self.nodes:
             node.kill()
+        self.stop_runner()
+
+    def stop_runner(self) -> None:
         if self._runner:
             self._runner.kill()
         self._runner = None
@@ -295,6 +316,11 @@ class Site(NodeGroup[SiteNode]):
             for line in log.read_text().splitlines():
                 if '"step":"setSecret"' in line and "an invocation succeeded" in line and line.endswith("}"):
                     yield parse_time(json.loads(line)["time"])
+
+    def set_mounted(self, is_mounted: bool) -> None:
+        link = self.mount.with_suffix(".new")
+        link.symlink_to(self.backup if is_mounted else self.backup.with_suffix(".missing"))
+        link.replace(self.mount)
 
     def series_in_backup(self) -> set[str]:
         return {file.name.partition("-base-")[0] for file in self.backup.glob("changes/conclave-*-base-*")}
@@ -319,14 +345,28 @@ class Site(NodeGroup[SiteNode]):
     def is_paused_by_restore(self) -> bool:
         return bool(self.finding_codes() & {"cluster-is-copy", "cluster-reverted", "region-paused", "rotation-paused"})
 
-    def operate(self, *arguments: object, interruption: Interruption | None = None) -> Result:
+    def operate(self, *arguments: object, interruption: Interruption | None = None, is_peer: bool = False) -> Result:
         """Runs a command on a node's data directory, with JSON output."""
-        return self.run(["conclave", *arguments, "--data-dir", self.node.data, "--format", "json"], interruption)
+        command = ["conclave", *arguments, "--data-dir", self.node.data, "--format", "json"]
+        return self.run(command, interruption, is_peer=is_peer)
 
-    def run(self, command: Sequence[object], interruption: Interruption | None = None) -> Result:
-        """Runs `conclave` or `aws` in the operator's shell for this site."""
+    def run(
+        self,
+        command: Sequence[object],
+        interruption: Interruption | None = None,
+        *,
+        is_peer: bool = False,
+        is_quiet: bool = False,
+    ) -> Result:
+        """Runs `conclave` or `aws` in the operator's shell for this site.
+
+        `is_peer`: the command dials other nodes, so the node's cut links must apply to it.
+        `is_quiet`: the transcript omits its standard output.
+        """
         name, *arguments = map(str, command)
         program = {"conclave": [str(self.program.path)], "aws": [sys.executable, "-m", "awscli"]}[name]
+        if is_peer:
+            program = [*self._shared.network.prefix(self.node.slot), *program]
         environment = plain_environment() if "--data-dir" in arguments else self.node.client_environment()
         stdout, stderr = self.folder / "stdout", self.folder / "stderr"
         started = time.monotonic()
@@ -334,6 +374,8 @@ class Site(NodeGroup[SiteNode]):
             process = subprocess.Popen(
                 [*program, *arguments], env=environment, stdin=subprocess.DEVNULL, stdout=out, stderr=err
             )
+        if is_peer:
+            self._shared.network.started(self.node.slot, process.pid)
 
         def is_over() -> bool:
             if interruption and interruption(stdout.read_text(errors="replace"), time.monotonic() - started):
@@ -346,7 +388,8 @@ class Site(NodeGroup[SiteNode]):
             process.kill()
             process.wait()
         result = Result(process.returncode, stdout.read_text(), stderr.read_text(), time.monotonic() - started)
-        self._shared.log(f"{self}$ {name} {' '.join(arguments)}\n{result.stdout}{result.stderr}status {result.status}")
+        output = "" if is_quiet else result.stdout
+        self._shared.log(f"{self}$ {name} {' '.join(arguments)}\n{output}{result.stderr}status {result.status}")
         return result
 
 

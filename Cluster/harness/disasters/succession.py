@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable
 from functools import partial
 
@@ -9,6 +10,7 @@ from botocore.exceptions import ClientError
 
 from .ledger.health import check_fence
 from .ledger.records import LOGIN, Check, Violation
+from .restores import await_shipping
 from .script import NotApplicable, Step
 from .site import Site
 from .world import World, holds_within
@@ -17,6 +19,7 @@ FENCE_SECONDS = 60
 FINDING_SECONDS = 10
 # The ledger does not record this value, so it is a violation wherever else it appears.
 STRAY_VALUE = "stray"
+COPY_RESUME = frozenset(["copy-resume"])
 
 
 def return_original(world: World, _: Step) -> None:
@@ -65,6 +68,32 @@ def resume_copy(world: World, step: Step) -> str:
         if result.status == 0 or not is_copy:
             world.report([Violation(Check.COPY_ACCEPTED, copy.name, f"{copy}$ {' '.join(command)}")])
     world.observe_all()
+    return result.summary
+
+
+def resume_isolated_copy(world: World, follow_advice: Callable[[], object]) -> str:
+    """Resumes a copy that no region can refuse, and that ships to its original's backup. It has no runner.
+
+    The original must report that. The operator then stops the copy, and follows the original's advice.
+    """
+    copy = world.serving("copy")
+    original = world.in_region(copy.region)
+    world.require_latest_release(original)
+    world.require_green()
+    known_series = original.series_in_backup()
+    copy.stop_runner()
+    with world.isolated(copy):
+        result = copy.operate("operator", "resume", "--accept-data-loss", "--no-wait")
+        world.coverage.command_ran("resume", result.status)
+        is_accepted(partial(copy.node.client().put_secret_value, SecretId="app/plain", SecretString=STRAY_VALUE))
+        is_shipping = "cluster-is-copy" not in copy.finding_codes() and await_shipping(copy)
+        if is_shipping and not holds_within(FENCE_SECONDS, original.findings, every=1):
+            details = f"{copy} ships beside {original}"
+            world.report([Violation(Check.RESUMED_COPY_NOT_REPORTED, original.name, details, COPY_RESUME)], original)
+        world.discard_copy()
+    copy.series += sorted(original.series_in_backup() - known_series)
+    original.backup_faults["copy-resume"] = original.sole_writer_since = time.time()
+    follow_advice()
     return result.summary
 
 

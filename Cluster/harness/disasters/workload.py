@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import json
 import threading
 import time
 from collections.abc import Callable
@@ -42,13 +43,19 @@ class Workload:
         if error := self._call(site, *self._write(site.node, item, "root", exists=False)):
             raise HarnessError(f"cannot create {item}: {error}")
 
-    def put(self, step: Step) -> str:
+    def put(self, step: Step, value: str | None = None) -> str:
         site, node, state = self._prepare(step)
         user = step["by"] or "root"
         exists = None not in state.values()
         if not exists and site in self._world.production[1:]:
             self._world.history.standby_items.add(step.target)
-        return self._call(site, *self._write(node, step.target, user, exists=exists), user)
+        return self._call(site, *self._write(node, step.target, user, exists=exists, value=value), user)
+
+    def copy_login(self, site: Site, login: dict[str, Any], label: str | None) -> str:
+        """`label` is the ledger's name for the password."""
+        self._world.observe(site, [LOGIN])
+        send = partial(site.node.client().put_secret_value, SecretId=LOGIN, SecretString=json.dumps(login))
+        return self._call(site, send, {PASSWORD: label})
 
     def delete(self, step: Step) -> str:
         site, node, state = self._prepare(step, must_exist=True)
@@ -120,8 +127,10 @@ class Workload:
             raise NotApplicable("the item does not exist")
         return site, site.select(step["node"])[0], state
 
-    def _write(self, node: SiteNode, item: str, user: str, *, exists: bool) -> tuple[Callable[[], Any], State]:
-        value = f"v{next(self._numbers)}"
+    def _write(
+        self, node: SiteNode, item: str, user: str, *, exists: bool, value: str | None = None
+    ) -> tuple[Callable[[], Any], State]:
+        value = value or f"v{next(self._numbers)}"
         effects: State = {Fact(item, VALUE): value}
         if item in PARAMETERS:
             put = node.client("ssm", user).put_parameter

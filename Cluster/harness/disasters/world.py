@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from typing import Any
@@ -14,7 +14,7 @@ from ..system import NotInTime, wait_for
 from .coverage import Coverage
 from .ledger.backups import BackupPromise
 from .ledger.history import History
-from .ledger.records import ITEMS, LOGIN, Moment, View, Violation
+from .ledger.records import ITEMS, LOGIN, PASSWORD, Changes, Moment, View, Violation
 from .ledger.rotations import Rotations
 from .reader import Reader
 from .script import ROLES, NotApplicable, Step
@@ -53,6 +53,11 @@ class World:
         # The one region whose successors have a new address, and its cluster at the old ones, until that returns.
         self.moved_region = ""
         self.abandoned: Site | None = None
+        # The living nodes that a recovery or a salvage has given up, and the links that keep them away, until they return.
+        self.former: Site | None = None
+        self.former_links: set[tuple[int, int]] = set()
+        # The regions whose nodes cannot reach their backup.
+        self.unmounted: set[str] = set()
         # The regions whose links are cut.
         self.cut_off: set[str] = set()
         # The regions that another has taken over from, until they rejoin.
@@ -77,10 +82,12 @@ class World:
         self.reader = Reader()
         self._addresses: dict[int, Addresses] = {}
 
-    def add_site(self, region: str, kind: str = "", size: int = 1) -> Site:
-        """A successor gets the addresses of its original's first node, unless its region has moved."""
+    def add_site(self, region: str, kind: str = "", size: int = 1, at: Sequence[int] = ()) -> Site:
+        """`at` has the nodes' slots. By default, a successor gets its original's first ones, unless its region has moved."""
         first = 4 if kind in ("copy", "clone") else 3 if region == self.moved_region else 0
-        chosen = slots(region)[first : first + size]
+        if kind and not first:
+            first = slots(region).index(self.in_region(region).nodes[0].slot)
+        chosen = at or slots(region)[first : first + size]
         for slot in set(chosen) - self._addresses.keys():
             self._addresses[slot] = self.shared.network.add(slot)
         name = f"{region}-{kind}-{len(self.sites)}" if kind else region
@@ -98,6 +105,17 @@ class World:
         site.stop()
         site.is_destroyed = True
         self.history.destroy(site.name)
+        if site.returned:
+            self.destroy(site.returned)
+            site.returned = None
+        if self.former and site is self.in_region(self.former.region):
+            self.destroy(self.former)
+            self.former = None
+            self.reconnect_former_members()
+
+    def reconnect_former_members(self) -> None:
+        self.shared.network.reconnect(self.former_links - self._links_of_cut_regions())
+        self.former_links = set()
 
     def discard_copy(self) -> None:
         if self.copy:
@@ -113,7 +131,7 @@ class World:
         return all(site.live_nodes == site.nodes and not site.findings() for site in self.production)
 
     def require_green(self) -> None:
-        is_disrupted = self.cut_off or any(site.live_nodes != site.nodes for site in self.production)
+        is_disrupted = self.cut_off or self.former or any(site.live_nodes != site.nodes for site in self.production)
         if is_disrupted or self.history.recoveries or self.rolled_back or self.has_unfinished_switch_over:
             raise NotApplicable("the regions have not settled")
         if not holds_within(GRACE_SECONDS, self.is_green, every=1):
@@ -146,7 +164,7 @@ class World:
         self.production[0], self.production[index] = site, self.primary
 
     def in_role(self, role: str) -> Site:
-        site = self.copy if role == "copy" else dict(zip(ROLES, self.production)).get(role)
+        site = {"copy": self.copy, "former": self.former, **dict(zip(ROLES, self.production))}.get(role)
         if site is None or site.is_destroyed:
             raise NotApplicable(f"there is no {role}")
         return site
@@ -172,11 +190,13 @@ class World:
         outside = [slot for other in self.others(site) for slot in slots(other.region)]
         return {link for near in inside for far in outside for link in ((near, far), (far, near))}
 
+    def _links_of_cut_regions(self) -> set[tuple[int, int]]:
+        return {link for region in self.cut_off for link in self.links_out(self.in_region(region), slots(region))}
+
     @contextmanager
     def isolated(self, site: Site) -> Iterator[None]:
         links = self.links_out(site, [node.slot for node in site.nodes])
-        for region in self.cut_off:
-            links -= self.links_out(self.in_region(region), slots(region))
+        links -= self._links_of_cut_regions() | self.former_links
         self.shared.network.cut(links)
         yield
         self.shared.network.reconnect(links)
@@ -188,7 +208,8 @@ class World:
         one.program.add_region(one.node.data, other.region, [node.peer_address for node in other.nodes], token)
 
     def login(self, site: Site, stage: str = "AWSCURRENT") -> dict[str, Any]:
-        return dict(json.loads(site.node.client().get_secret_value(SecretId=LOGIN, VersionStage=stage)["SecretString"]))
+        client = site.node.client(is_stale=site.node.is_superseded)
+        return dict(json.loads(client.get_secret_value(SecretId=LOGIN, VersionStage=stage)["SecretString"]))
 
     def report(self, violations: Iterable[Violation], culprit: Site | None = None) -> None:
         if culprit:
@@ -200,6 +221,16 @@ class World:
         self.shared.log(f"{site} serves {', '.join(f'{f.item} {v}' for f, v in view.state.items())}; owns {view.owned}")
         self.report(self.history.observe(site.name, view, time.time()))
         return view
+
+    def own_changes(self, site: Site) -> Changes:
+        """Reads the site, and returns what it serves from calls to itself."""
+        owned = self.observe(site).owned
+        return {
+            fact: changes
+            for fact, changes in self.history.current(site.name).items()
+            # The ledger ascribes a password to the cluster in which it was first seen.
+            if self.history.has_written(site.name, fact) and (fact != PASSWORD or LOGIN in owned)
+        }
 
     def observe_all(self) -> dict[str, View]:
         """Reads every region that serves, and notices the end of an interrupted switch-over."""

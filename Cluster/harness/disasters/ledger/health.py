@@ -33,7 +33,7 @@ def check_revert_reported(cluster: str, shipped: State, served: State, cause: st
 
 
 def check_revert_resumed(
-    history: History, cluster: str, shipped: State, named: Collection[Fact]
+    history: History, cluster: str, shipped: State, named: Collection[Fact], cause: str = ""
 ) -> Iterator[Violation]:
     """After the resume, each value and revocation of `shipped` must be back, replaced by a later call, or named."""
     served = history.state(cluster)
@@ -43,7 +43,20 @@ def check_revert_resumed(
         # The loss of a whole item includes that of its policy.
         is_named = fact in named or (served[fact] is None and Fact(fact.item, VALUE) in named)
         if not is_named and history.changes[fact][-1].value == value:
-            yield Violation(Check.REVERT_LOSS_UNLISTED, fact.item, f"{cluster} lacks {value} as {fact}")
+            causes = frozenset(filter(None, [cause]))
+            yield Violation(Check.REVERT_LOSS_UNLISTED, fact.item, f"{cluster} lacks {value} as {fact}", causes)
+
+
+def check_survivor(cluster: str, lacking: State) -> Iterator[Violation]:
+    """Judges a cluster that was made from a leader's sound files, which have every acknowledged call."""
+    for fact, value in lacking.items():
+        yield Violation(Check.VALUE_DESTROYED, fact.item, f"{cluster} lacks {value} as {fact}, which its node had")
+
+
+def check_dismissal(cluster: str, last_logs: Collection[str], cause: str) -> Iterator[Violation]:
+    """Takes the last log line of each node of a returning majority that has exited."""
+    if last_logs:
+        yield Violation(Check.MAJORITY_DISMISSED, cluster, f"{cluster}: {' '.join(last_logs)}", frozenset([cause]))
 
 
 def check_clone(original: str, codes: Collection[str], *, is_delivered: bool) -> Iterator[Violation]:

@@ -15,6 +15,7 @@ from .records import (
     THIRD_REGION,
     VALUE,
     Change,
+    Changes,
     Check,
     ClockError,
     Fact,
@@ -45,8 +46,8 @@ class History:
         # The recoveries since the regions were last green and equal.
         self.recoveries: list[Recovery] = []
         self.clock_errors: dict[str, list[ClockError]] = defaultdict(list)
-        # By cluster, the changes that explain what it last served. They have one value; there are several if it repeats.
-        self._current: dict[str, dict[Fact, list[Change]]] = defaultdict(dict)
+        # By cluster, the changes that explain what it last served.
+        self._current: dict[str, Changes] = defaultdict(dict)
         # By cluster, all that it has served, oldest first.
         self._served: dict[str, list[tuple[Fact, str | None]]] = defaultdict(list)
         self._recoverable: dict[str, dict[str, set[str]]] = defaultdict(dict)
@@ -67,6 +68,18 @@ class History:
         """Whether what the cluster serves was written after what the other serves."""
         changes, others = self._current[cluster].get(fact), self._current[other].get(fact)
         return bool(changes and others and min(c.time for c in changes) > max(c.time for c in others))
+
+    def current(self, cluster: str) -> Changes:
+        return dict(self._current[cluster])
+
+    def lacking(self, cluster: str, others: Changes) -> State:
+        """Returns the values of `others` of which the cluster serves neither the like nor a descendant."""
+        own = self._current[cluster]
+        return {
+            fact: changes[0].value
+            for fact, changes in others.items()
+            if own[fact][0].value != changes[0].value and with_ancestors(own[fact]).isdisjoint(changes)
+        }
 
     def has_changed(self, cluster: str, item: str) -> bool:
         return any(c.cluster == cluster for fact, changes in self.changes.items() if fact.item == item for c in changes)

@@ -54,6 +54,10 @@ class Change:
     ancestors: frozenset[Change] = field(repr=False)
 
 
+# By fact, the changes that explain one value. There are several if the value repeats.
+Changes = dict[Fact, list[Change]]
+
+
 @dataclass
 class View:
     """What a cluster serves."""
@@ -136,7 +140,10 @@ class Check(Enum):
     LATE_EFFECT = "R23", "an abandoned call takes effect after its deadline"
     NOT_NOTIFIED = "R28", "a lasting critical finding does not reach the receiver"
     REVERT_NOT_REPORTED = "R29", "a cluster is behind its backup, and has no critical finding"
-    REVERT_LOSS_UNLISTED = "R29", "a reverted cluster resumes without a change of its backup, and no plan named it"
+    REVERT_LOSS_UNLISTED = "R29", "a cluster goes on without a change that a copy has, and no plan named it"
+    MAJORITY_DISMISSED = "R15", "a living majority exits on one node's word"
+    RETURN_NOT_REPORTED = "R15", "former members return, and no critical finding names their rescue"
+    RESUMED_COPY_NOT_REPORTED = "R18", "a resumed copy ships to the backup of a cluster that stays green"
     ORIGINAL_DISPLACED = "R30", "a clone displaces or silences its original"
     HEALTHY_NODE_FAILS = "C15", "a node counts as healthy, and does not serve"
     GREEN_NODE_DOWN = "R22", "a green cluster does not survive the restart of a node"
