@@ -8,6 +8,8 @@ package struct NodeSettings: Sendable {
     package var logDirectory: String
     /// Directory of snapshot images, made here and on their way in; it exists.
     package var snapshotDirectory: String
+    /// The path of the ``RecoveryFile``; nil keeps none.
+    package var recoveryFile: String?
     /// Names the cluster in the log's files: eight bytes of the cluster id.
     package var clusterTag: UInt64
     package var id: NodeID

@@ -105,6 +105,10 @@ package struct DataDirectory: Sendable {
     package var upgradeHoldFile: String { path + "/upgrade-hold" }
     var recoveryFile: String { path + "/recovery" }
     package var clockJumpFile: String { path + "/clock-jump" }
+    /// Says where the node's backup is.
+    package var snapshotStoreFile: String { path + "/snapshot-store" }
+    /// Holds the record of a recovery until the cluster's level can store it.
+    package var pendingRecoveryFile: String { path + "/pending-recovery" }
     /// Exists once the cluster has told this node that it is no longer a member.
     package var removedMarkerFile: String { path + "/removed" }
     /// Exists once this node has found that the leader's log contradicts an entry that it had committed.

@@ -37,6 +37,7 @@ extension DataDirectory {
             // Node 1 founded the cluster; every other node joined later.
             founding: node == NodeID(1) ? Membership(voters: [node]) : .none)
         settings.reserveFreeByteCount = reserveFreeByteCount
+        settings.recoveryFile = recoveryFile
         return settings
     }
 

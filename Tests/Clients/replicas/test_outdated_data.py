@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import shutil
-import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -17,7 +16,7 @@ from support.copies import command_output, run
 from support.findings import WATCHED, findings_with_code, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
 from support.node import Node, new_name, with_options
-from support.outdated_data import assert_unavailable, health, wait_for_health
+from support.outdated_data import assert_unavailable, client_command, copy_secret, health, wait_for_health
 from support.regions import AWAY, HOME, THIRD, Regions
 from support.standby import (
     secret_value,
@@ -72,29 +71,6 @@ def restore_beside(regions: Regions, original: Node) -> Node:
     shutil.copy(key, copy.data)
     regions.nodes.append(copy)
     return copy.start()
-
-
-def client_command(node: Node, *arguments: str, **variables: str) -> subprocess.CompletedProcess:
-    done = subprocess.run(
-        [node.binary, *arguments],
-        env=node.client_environment() | variables,
-        capture_output=True,
-        text=True,
-        timeout=180,
-    )
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done
-
-
-def copy_secret(source: Node, target: Node, *arguments: str) -> None:
-    config = source.directory / "config"
-    config.touch(0o600)
-    config.write_text(
-        f"[profile old]\nendpoint_url={source.endpoint}\nca_bundle={source.ca_file}\nregion={source.region}\n"
-        f"aws_access_key_id={source.access_key_id}\naws_secret_access_key={source.secret_access_key}\n"
-    )
-    done = client_command(target, "secret", "copy", *arguments, "--from-profile", "old", AWS_CONFIG_FILE=str(config))
-    assert done.stderr.count("Warning: another cluster") == 1
 
 
 def assert_kms_works(node: Node, key: str) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import subprocess
 from collections.abc import Callable
 from http.client import HTTPConnection
 
@@ -31,3 +32,26 @@ def assert_unavailable(*calls: Callable[[], object]) -> None:
         with pytest.raises(ClientError, match="may be outdated") as refusal:
             call()
         assert refusal.value.response["ResponseMetadata"]["HTTPStatusCode"] == 503
+
+
+def client_command(node: Node, *arguments: str, **variables: str) -> subprocess.CompletedProcess:
+    done = subprocess.run(
+        [node.binary, *arguments],
+        env=node.client_environment() | variables,
+        capture_output=True,
+        text=True,
+        timeout=180,
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done
+
+
+def copy_secret(source: Node, target: Node, *arguments: str) -> None:
+    config = source.directory / "config"
+    config.touch(0o600)
+    config.write_text(
+        f"[profile old]\nendpoint_url={source.endpoint}\nca_bundle={source.ca_file}\nregion={source.region}\n"
+        f"aws_access_key_id={source.access_key_id}\naws_secret_access_key={source.secret_access_key}\n"
+    )
+    done = client_command(target, "secret", "copy", *arguments, "--from-profile", "old", AWS_CONFIG_FILE=str(config))
+    assert done.stderr.count("Warning: another cluster") == 1

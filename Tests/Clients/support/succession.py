@@ -59,9 +59,10 @@ class Scene:
             caller, "region", "add", listener.region, "--endpoint", endpoints, "--token-file", token, *options
         )
 
-    def join(self, member: Node) -> Node:
+    def join(self, member: Node, binary: str | None = None) -> Node:
         environment = {"CONCLAVE_JOIN_TOKEN": command_output(member, "cluster", "token", "create").strip()}
-        return self.add_node(member.region).start(options=["--join", member.peer_address], environment=environment)
+        node = self.add_node(member.region, binary)
+        return node.start(options=["--join", member.peer_address], environment=environment)
 
     def save(self, node: Node) -> Path:
         snapshot = self.directory / new_name("snapshot-")

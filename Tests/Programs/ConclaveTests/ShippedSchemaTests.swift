@@ -59,6 +59,7 @@ struct ShippedSchemaTests {
                 (SuccessionCommand.self, [51]),
                 (ComparisonCommand.self, [52]),
                 (ResumeCommand.self, [54]),
+                (ReturnedMembersCommand.self, [57]),
             ], in: schema.commandDecoders)
     }
 

@@ -24,6 +24,7 @@ extension LocalClusterContext {
     @discardableResult
     package func declareSuccession(on group: any EventLoopGroup) async throws -> [String] {
         try await handle.catchUp()
+        try await overruleRecovery()
         guard try store.level() >= .v0_11 else { return [] }
         let before = try store.timeline()
         if before.role == .superseded, let name = before.rejectedBy,

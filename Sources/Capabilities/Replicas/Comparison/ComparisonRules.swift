@@ -35,6 +35,8 @@ extension ComparisonRule {
         .exempt(RestorePause.self, because: "a restore sets it"),
         .exempt(RestorePauseEnd.self, because: "resuming sets it"),
         .exempt(RevertRecord.self, because: "a restore drops it"),
+        .exempt(RecoveryRecord.self, because: "a restore drops it"),
+        .exempt(FormerMembersRow.self, because: "a restore drops it"),
         .exempt(TimelineRow.self, because: "a restore starts a new timeline"),
         .exempt("nodes", because: "a restore removes all nodes"),
         .exempt("joinTokens", because: "a restore revokes unused tokens"),

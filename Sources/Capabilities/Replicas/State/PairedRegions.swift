@@ -17,6 +17,7 @@ struct PairedRegions: PairedClusterRegistry {
         case .reverted:
             try transition.resetRegionHistories(isRestored: true, in: &txn)
             try transition.moveAccountVersionsPastFork(in: &txn)
+        case .superseded: try transition.leaveRegions(in: &txn)
         case .restored: break
         case .unusedTokensRevoked:
             for token in try transition.store.rows(RegionTokenRecord.all, in: txn) where token.clusterID == nil {

@@ -5,7 +5,10 @@ package import State
 extension ReplicaQueries {
     /// - Parameter isAhead: Whether the current session has found the region's rollback counter ahead.
     package func deliveryPermission(to name: String, isAhead: Bool = false) throws -> ClusterPermissions.Permission {
-        try store.environment.read { txn in try deliveryPermission(to: name, isAhead: isAhead, in: txn) }
+        if store.servingCache.isFenced, case let permission = try store.permissions()[.deliver], !permission.isAllowed {
+            return permission
+        }
+        return try store.environment.read { txn in try deliveryPermission(to: name, isAhead: isAhead, in: txn) }
     }
 
     /// A region that is not paired counts as paused.

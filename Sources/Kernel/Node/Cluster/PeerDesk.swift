@@ -1,3 +1,4 @@
+internal import ByteCodec
 internal import ClusterIdentity
 internal import Crypto
 internal import Encodings
@@ -23,7 +24,7 @@ final class PeerDesk: PeerSender {
     let admission: PeerAdmission
     let configuration: ClusterMember.Configuration
     let fatal: @Sendable (String) -> Void
-    private let ended: @Sendable (String) -> Void
+    let ended: @Sendable (String) -> Void
     var identity: NodeIdentity { didSet { certificate = try? Certificate(pem: identity.certificatePEM) } }
     /// That of ``identity``, parsed once: each status and each check for a renewal needs it.
     private(set) var certificate: Certificate?
@@ -55,6 +56,7 @@ final class PeerDesk: PeerSender {
     var isHandingOver = false
     var isSearching = false
     var conflict: LogConflict?
+    var recovery: RecoveryState
     /// The last comparison of this node's state with each peer's.
     var comparisons: [NodeID: StateHashes.Comparison] = [:]
     /// See ``NodeStatus/Integrity/isOutvoted``.
@@ -96,6 +98,7 @@ final class PeerDesk: PeerSender {
         identity = configuration.identity
         certificate = try? Certificate(pem: identity.certificatePEM)
         hold = try UpgradeHoldStore(path: configuration.upgradeHoldFile)
+        recovery = try RecoveryState(configuration.node, store)
         claim = IdentityClaims.Claim(incarnation: configuration.node.incarnation.raw, nonce: .random(in: .min ... .max))
         admission = PeerAdmission(ownNode: node.id)
         if let registry = try store.clusterRegistry(), admission.refresh(from: registry) {
@@ -176,6 +179,7 @@ final class PeerDesk: PeerSender {
         confirmation?.forgetAbsent(at: .now())
         latest.recordTick()
         refreshRegistry()
+        followRecoveries()
         linkPeers()
         checkClock()
         handOverIfUnfit()
@@ -185,7 +189,10 @@ final class PeerDesk: PeerSender {
         exchangeStatuses()
         node.probeBarrier()
         extendCertificateIfDue()
-        if beats % Self.beatsPerSearch == Self.beatsPerSecond { discoverPeers() }
+        if beats % Self.beatsPerSearch == Self.beatsPerSecond {
+            discoverPeers()
+            callFormerMembers()
+        }
         guard conflict == nil else { return }
         announce()
         if node.clock.isPlausible { renewIfDue() }
@@ -242,11 +249,6 @@ final class PeerDesk: PeerSender {
         }
         guard record.publicKeys.contains(certificate.publicKeySHA256) else { return .unknown }
         return record.state == .active || node.board.facts.membership.membership.contains(peer) ? .member : .removed
-    }
-
-    func refused(by peer: NodeID, _ end: LinkEnd) {
-        guard end == .removed else { return }
-        ended("node \(node.id) was removed from the cluster, as node \(peer) says; its data may be deleted: to come back, join again with an empty data directory")
     }
 
     // MARK: What the registry does not know yet
@@ -313,7 +315,12 @@ private final class PeerHandler: PeerTransportHandler {
     func connectionChanged(_ node: NodeID, isUp: Bool) { desk?.connectionChanged(node, isUp: isUp) }
     func peerIsUnreachable(_ node: NodeID) { desk?.node.peerIsUnreachable(node) }
     func standing(of node: NodeID, certificate: Certificate) -> PeerStanding { desk?.standing(of: node, certificate) ?? .unknown }
-    func refused(by node: NodeID, _ end: LinkEnd) { desk?.refused(by: node, end) }
+    func refused(by node: NodeID, _ end: LinkEnd, note: [UInt8]) { desk?.refused(by: node, end, note: note) }
+    var helloNote: [UInt8] { desk?.recoveryNote.encoded ?? [] }
+
+    func refusalNote(for node: NodeID, certificate: Certificate, note: [UInt8]) -> [UInt8]? {
+        desk?.refusalNote(for: node, certificate, note: note)
+    }
 
     func answer(kind: UInt16, body: ByteBuffer, from node: NodeID) -> EventLoopFuture<PeerReply> {
         guard let desk else { preconditionFailure("the transport is shut down before the desk goes") }

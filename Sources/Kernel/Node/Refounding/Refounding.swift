@@ -33,12 +33,13 @@ package struct Refounding: Sendable {
     /// Begins the log of a new node, in an empty directory, behind the last entry of a state that was installed from a backup.
     ///
     /// - Parameter node: The registry gives it the next id, which is that of the settings.
-    package func begin(as node: NewNode, at time: Timestamp) async throws {
-        try writeBeginning(node, at: time)
+    /// - Parameter commands: Follow in the same write.
+    package func begin(as node: NewNode, at time: Timestamp, then commands: [any StateCommand] = []) async throws {
+        try writeBeginning(node, at: time, then: commands)
         try await settle()
     }
 
-    private func writeBeginning(_ node: NewNode, at time: Timestamp) throws {
+    private func writeBeginning(_ node: NewNode, at time: Timestamp, then commands: [any StateCommand]) throws {
         let (log, recovered) = try OpenedLog.open(settings)
         guard recovered.lastIndex == .zero else { throw NodeProblem(description: "'\(settings.logDirectory)' holds a log already; give an empty directory") }
         let position = try store.committedPosition()
@@ -49,7 +50,7 @@ package struct Refounding: Sendable {
             ?? Membership(voters: [settings.id], generation: 0, featureLevel: try store.level().rawValue)
         let alone = alone(after: known)
         let image = SnapshotMeta(image: SnapshotImage(last: last, fingerprint: 0), membership: alone, membershipIndex: last.index, byteCount: 0)
-        try write(to: log, behind: last, term: last.term.next, alone, founder: .newcomer(node), at: time, reset: image)
+        try write(to: log, behind: last, term: last.term.next, alone, founder: .newcomer(node), at: time, then: commands, reset: image)
     }
 
     // MARK: After the loss of a majority
@@ -76,17 +77,26 @@ package struct Refounding: Sendable {
     package func survey() throws -> Survey { Survey(try OpenedLog(settings, store: store, logger: logger).state) }
 
     /// Makes this survivor the only member.
-    package func takeOver(at time: Timestamp) async throws {
-        try writeEnd(at: time)
+    ///
+    /// - Parameter commands: Follow in the same write.
+    package func takeOver(at time: Timestamp, then commands: [any StateCommand] = []) async throws {
+        try writeEnd(at: time, then: commands)
         try await settle()
     }
 
-    private func writeEnd(at time: Timestamp) throws {
+    private func writeEnd(at time: Timestamp, then commands: [any StateCommand]) throws {
         let opened = try OpenedLog(settings, store: store, logger: logger)
         let survey = Survey(opened.state)
+        // Not in the log yet, whose level may be too low. The running node puts it there.
+        var file = try RecoveryFile.read(for: settings)
+        let recovery = MajorityRecovery(
+            time: time, survivor: settings.id, timeline: try store.timeline().id, lastEntry: survey.last, commit: survey.commit)
+        file.recoveries = (file.recoveries + [recovery]).suffix(FormerMembersRow.countMax)
+        try file.write(for: settings)
         try write(
             to: opened.take(), behind: survey.last, term: opened.state.hardState.term.next,
-            alone(after: survey.membership), founder: .survivor(settings.id), at: time, forkingAt: survey.commit, endsRecovery: survey.isDamaged)
+            alone(after: survey.membership), founder: .survivor(settings.id), at: time, then: commands,
+            forkingAt: survey.commit, endsRecovery: survey.isDamaged)
     }
 
     // MARK: Both
@@ -98,10 +108,10 @@ package struct Refounding: Sendable {
 
     private func write(
         to log: WriteAheadLog<PosixLogDirectory>, behind last: EntryID, term: Term, _ alone: Membership, founder: Founder, at time: Timestamp,
-        reset: SnapshotMeta? = nil, forkingAt commit: LogIndex? = nil, endsRecovery: Bool = false
+        then laterCommands: [any StateCommand], reset: SnapshotMeta? = nil, forkingAt commit: LogIndex? = nil, endsRecovery: Bool = false
     ) throws {
         let level = FeatureLevel(rawValue: alone.featureLevel)
-        var commands: [any StateCommand] = [ClusterCommand.refound(by: founder)]
+        var commands: [any StateCommand] = [ClusterCommand.refound(by: founder)] + laterCommands
         if let commit, level >= .v0_11 { commands.insert(TimelineCommand.forkAfterRecovery(commitIndex: commit.raw), at: 0) }
         // The log may retire the keys that the state is still at.
         let keyring = store.keyring.copy()

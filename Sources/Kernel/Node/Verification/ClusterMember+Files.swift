@@ -54,6 +54,15 @@ extension ClusterMember {
         }
     }
 
+    package func repairRecoveryFile() throws -> Bool {
+        try withPeerDesk { desk in
+            let settings = desk.configuration.node
+            guard (try? RecoveryFile.read(for: settings)) != desk.recovery.file else { return false }
+            try desk.recovery.file.write(for: settings)
+            return true
+        }
+    }
+
     package func repairClockJumpFile() throws -> Bool { try withPeerDesk { try $0.clockJumpFile?.repair() ?? false } }
 
     /// Runs on the node's event loop, as the other writers of these files do.

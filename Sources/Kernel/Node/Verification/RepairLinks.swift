@@ -201,7 +201,7 @@ private final class RepairHandler: PeerTransportHandler {
         return status
     }
 
-    func refused(by node: NodeID, _ end: LinkEnd) {
+    func refused(by node: NodeID, _ end: LinkEnd, note: [UInt8]) {
         if end == .removed {
             environment.onEnded("node \(configuration.node.id) was removed from the cluster, as node \(node) says")
         }

@@ -16,6 +16,7 @@ package enum ClusterFindingCode: String, FindingCode {
     case clusterIsCopy = "cluster-is-copy"
     case clusterReverted = "cluster-reverted"
     case clusterSuperseded = "cluster-superseded"
+    case formerMembersReturned = "former-members-returned"
 
     package static let topic = "The cluster"
 
@@ -132,9 +133,23 @@ package enum ClusterFindingCode: String, FindingCode {
         case .clusterSuperseded:
             FindingEntry(
                 .critical, fixTouches: .thisCluster, concernsStandby: true,
-                meaning:
-                    "A paired region has accepted a successor of this cluster, which therefore fails `/health` and refuses clients.",
+                meaning: """
+                    A paired region has accepted a successor of this cluster, or `cluster recover` has [given up its \
+                    nodes](docs/run/succession.md#when-nodes-return-after-a-recovery). It fails `/health`, and refuses \
+                    clients.
+                    """,
                 fix: "[Save its last writes](docs/run/succession.md#when-the-original-returns), and stop it.")
+        case .formerMembersReturned:
+            FindingEntry(
+                .critical, fixTouches: .thisCluster, concernsStandby: true,
+                meaning: """
+                    Nodes that `cluster recover` gave up have returned, and may have writes and revocations that this \
+                    cluster lacks.
+                    """,
+                fix: """
+                    [Repeat those here](docs/run/succession.md#when-nodes-return-after-a-recovery), and run `conclave \
+                    operator resume`.
+                    """)
         }
     }
 }

@@ -2,15 +2,12 @@ package import State
 
 extension Finding {
     /// Returns the finding of a copy or a superseded cluster.
-    ///
-    /// - Parameter region: This cluster's region.
-    static func inactiveRole(of timeline: ClusterTimeline, _ permissions: ClusterPermissions, in region: String)
-        -> [Finding]
-    {
+    static func inactiveRole(in store: StateStore) throws -> [Finding] {
+        let (timeline, region) = (try store.timeline(), store.scope.region)
         let override = timeline.rejectedBy.map {
             "run 'conclave region resume \(region) --accept-timeline \(timeline.id)' in \($0)"
         }
-        switch permissions.holds.first {
+        switch try store.permissions().holds.first {
         case .copy:
             let refusal = override.map {
                 " A paired region has refused it as the successor, since the original may still run. To "
@@ -24,6 +21,7 @@ extension Finding {
                     advice: ClusterPermissions.Hold.copy.advice())
             ]
         case .superseded:
+            if let finding = givenUp(in: store, wayBack: override) { return [finding] }
             let wayBack = override.map {
                 " If the succession was a mistake, \($0), and then 'conclave operator resume' here."
             }

@@ -72,8 +72,7 @@ package final class FindingMonitor: Sendable {
             Check(name: "Nodes") { try await node.clusterFindings(commitHistory) },
             Check(name: "State") { try await node.stateFindings() },
             Check(name: "Timeline") {
-                Finding.inactiveRole(
-                    of: try node.store.timeline(), try node.store.permissions(), in: node.store.scope.region)
+                try Finding.inactiveRole(in: node.store) + Finding.returnedMembers(in: node.store)
             },
             Check(name: "Revert") { try Finding.revert(in: node.store) },
             Check(name: "Throttling") {

@@ -44,6 +44,7 @@ extension NodeContext {
             StartupFile(directory.identityFile, repairIfDamaged: member.repairIdentityFile),
             StartupFile(directory.knownNodesFile, repairIfDamaged: member.repairKnownNodesFile),
             StartupFile(directory.upgradeHoldFile, repairIfDamaged: member.repairUpgradeHoldFile),
+            StartupFile(directory.recoveryFile, repairIfDamaged: member.repairRecoveryFile),
             StartupFile(directory.clockJumpFile, repairIfDamaged: member.repairClockJumpFile),
         ]
     }

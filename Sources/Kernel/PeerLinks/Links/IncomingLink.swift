@@ -79,6 +79,9 @@ extension IncomingLink: LinkEvents {
         guard identity.cluster == core.configuration.identity.cluster else { return refuse(.wrongCluster) }
         guard hello.cluster == identity.cluster, hello.node == identity.node else { return refuse(.wrongIdentity) }
         guard identity.node != core.configuration.identity.node else { return refuse(.notAllowed) }
+        if let note = core.handler?.refusalNote(for: identity.node, certificate: certificate, note: hello.note) {
+            return connection.fail(.givenUp) { .refusal($0, note: note) }
+        }
         if let failure = core.refusal(of: identity.node, certificate) { return refuse(failure) }
         guard mine.overlaps(hello.versions) else { return refuse(.noCommonVersion) }
         let version = min(mine.upperBound, hello.versions.upperBound)

@@ -8,6 +8,7 @@ enum LinkFailure: Sendable {
     case wrongIdentity
     case notAllowed
     case removed
+    case givenUp
     case noCommonVersion
     case handshakeTimedOut
     case crowdedOut
@@ -37,6 +38,7 @@ enum LinkFailure: Sendable {
         case .wrongIdentity: "hello contradicts certificate"
         case .notAllowed: "node not allowed"
         case .removed: "node was removed"
+        case .givenUp: "node is on the other side of a recovery"
         case .noCommonVersion: "no common protocol version"
         case .handshakeTimedOut: "handshake timed out"
         case .crowdedOut: "too many unauthenticated connections"
@@ -69,7 +71,7 @@ enum LinkFailure: Sendable {
     var detail: String? {
         switch self {
         case .noIdentity, .wrongCluster, .wrongIdentity, .notAllowed, .removed, .noCommonVersion, .handshakeTimedOut, .crowdedOut, .closed,
-            .answersPileUp:
+            .answersPileUp, .givenUp:
             nil
         case .refused(let end), .closedByPeer(let end), .closedHere(let end): end.description
         case .malformed(let error): "\(error)"
@@ -87,6 +89,7 @@ enum LinkFailure: Sendable {
         case .wrongIdentity: .wrongIdentity
         case .notAllowed: .notAllowed
         case .removed: .removed
+        case .givenUp: .givenUp
         case .closedHere(let end): end
         case .malformed, .unexpectedFrame, .answersPileUp: .protocolError
         case .noIdentity, .handshakeTimedOut, .crowdedOut, .refused, .closedByPeer, .closed, .tls, .transport: nil

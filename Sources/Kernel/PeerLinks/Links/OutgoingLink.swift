@@ -213,15 +213,17 @@ extension OutgoingLink: LinkEvents {
         if let failure = core.refusal(of: identity.node, certificate) { return connection.fail(failure) }
         counting.certificateNotAfter = certificate.notAfter
         connection.counting = counting
-        _ = connection.send(.hello(core.hello(role)))
+        var hello = core.hello(role)
+        hello.note = core.handler?.helloNote ?? []
+        _ = connection.send(.hello(hello))
     }
 
     func received(_ frame: Frame, on connection: LinkHandler) {
         switch (state, frame) {
         case (.handshaking, .helloReply(let version, let hello)): opened(connection, version, hello)
-        case (.handshaking, .refusal(let end)):
+        case (.handshaking, .refusal(let end, let note)):
             connection.fail(.refused(end))
-            core.refused(by: identity.node, end)
+            core.refused(by: identity.node, end, note: note)
         case (_, .close(let end)): connection.fail(.closedByPeer(end))
         case (.open, .pong(let number)):
             if number == pingNumber, let pingedAt {

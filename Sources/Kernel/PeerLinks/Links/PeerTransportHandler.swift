@@ -22,12 +22,22 @@ package protocol PeerTransportHandler: AnyObject {
     func standing(of node: NodeID, certificate: Certificate) -> PeerStanding
 
     /// A member says that it links with this node no more, now or ever.
-    func refused(by node: NodeID, _ end: LinkEnd)
+    func refused(by node: NodeID, _ end: LinkEnd, note: [UInt8])
+
+    /// The ``Hello/note`` for a peer that this node dials.
+    var helloNote: [UInt8] { get }
+
+    /// Asked before the standing of a caller, whose hello has `note`.
+    ///
+    /// - Returns: The note with which to refuse it as ``LinkEnd/givenUp``; nil leaves the decision to its standing.
+    func refusalNote(for node: NodeID, certificate: Certificate, note: [UInt8]) -> [UInt8]?
 }
 
 extension PeerTransportHandler {
-    /// Only a handler that drives a Raft core has a use for this.
+    /// Only a handler that drives a Raft core has a use for these.
     package func peerIsUnreachable(_ node: NodeID) {}
+    package var helloNote: [UInt8] { [] }
+    package func refusalNote(for node: NodeID, certificate: Certificate, note: [UInt8]) -> [UInt8]? { nil }
 }
 
 /// What a node is to the cluster, as far as this node knows.

@@ -198,7 +198,7 @@ final class TransportCore {
         }
     }
 
-    func refused(by node: NodeID, _ end: LinkEnd) { handler?.refused(by: node, end) }
+    func refused(by node: NodeID, _ end: LinkEnd, note: [UInt8]) { handler?.refused(by: node, end, note: note) }
 
     func hello(_ role: LinkRole) -> Hello {
         Hello(

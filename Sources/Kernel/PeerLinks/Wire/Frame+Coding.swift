@@ -27,8 +27,8 @@ extension Frame {
         case .raft(_, let payload): Self.fixedBytesMax + payload.byteCountMax
         case .request(_, _, let body): Self.fixedBytesMax + body.readableBytes
         case .reply(_, let reply): Self.fixedBytesMax + reply.body.readableBytes
-        case .hello, .helloReply: WireFormat.helloBytesMax
-        case .refusal, .close, .ping, .pong: Self.fixedBytesMax
+        case .hello, .helloReply, .refusal: WireFormat.helloBytesMax
+        case .close, .ping, .pong: Self.fixedBytesMax
         }
     }
 
@@ -52,7 +52,10 @@ extension Frame {
         case .helloReply(let version, let hello):
             buffer.write(version)
             buffer.write(hello)
-        case .refusal(let end), .close(let end): buffer.write(end.rawValue)
+        case .refusal(let end, let note):
+            buffer.write(end.rawValue)
+            buffer.write(note: note)
+        case .close(let end): buffer.write(end.rawValue)
         case .ping(let number), .pong(let number): buffer.write(number)
         case .request(let id, let kind, let body):
             buffer.write(id)
@@ -96,6 +99,14 @@ extension ByteBuffer {
         write(hello.node)
         write(hello.role.rawValue)
         write(hello.buildVersion, length: .uint16)
+        write(note: hello.note)
+    }
+
+    fileprivate mutating func write(note: [UInt8]) {
+        precondition(note.count <= WireFormat.noteBytesMax, "a node's note has a fixed, small size")
+        guard !note.isEmpty else { return }
+        write(WireFormat.noteMagic)
+        write(field: note.span.bytes, length: .uint16)
     }
 }
 
@@ -114,7 +125,7 @@ extension ByteReader {
             return .helloReply(version: try number(), try hello())
         case .refusal:
             defer { skipRest() }
-            return .refusal(LinkEnd(rawValue: try number()))
+            return .refusal(LinkEnd(rawValue: try number()), note: note())
         case .close: return .close(LinkEnd(rawValue: try number()))
         case .ping: return .ping(try number())
         case .pong: return .pong(try number())
@@ -145,8 +156,16 @@ extension ByteReader {
         let cluster = try text(length: .uint16, max: WireFormat.textBytesMax)
         let node = try node()
         guard let role = LinkRole(rawValue: try number()) else { throw .unknownValue }
-        return Hello(
+        var hello = Hello(
             versions: lowest...highest, cluster: cluster, node: node, role: role,
             buildVersion: try text(length: .uint16, max: WireFormat.textBytesMax))
+        hello.note = note()
+        return hello
+    }
+
+    /// Empty if anything else follows the frame's known fields.
+    private mutating func note() -> [UInt8] {
+        guard (try? expect(WireFormat.noteMagic)) != nil else { return [] }
+        return (try? field(length: .uint16, max: WireFormat.noteBytesMax)) ?? []
     }
 }

@@ -7,8 +7,8 @@ package enum Frame: Hashable, Sendable {
     case hello(Hello)
     /// First from the called: who it is, and the version both speak from now on.
     case helloReply(version: UInt16, Hello)
-    /// In place of a ``helloReply(version:_:)``; the connection ends.
-    case refusal(LinkEnd)
+    /// In place of a ``helloReply(version:_:)``; the connection ends. For `note`, see ``Hello/note``.
+    case refusal(LinkEnd, note: [UInt8] = [])
     /// Last word of a link.
     case close(LinkEnd)
     /// Asks for a ``pong(_:)`` with the same number.
@@ -31,6 +31,9 @@ package struct Hello: Hashable, Sendable {
     package var role: LinkRole
     /// For people only.
     package var buildVersion: String
+    /// The node's own bytes, which the link does not look into; at most ``WireFormat/noteBytesMax``. Releases before
+    /// 0.13.0 send none, and ignore it.
+    package var note: [UInt8] = []
 
     package init(versions: ClosedRange<UInt16>, cluster: String, node: NodeID, role: LinkRole, buildVersion: String) {
         self.versions = versions
@@ -88,6 +91,8 @@ package struct LinkEnd: RawRepresentable, Hashable, Sendable, CustomStringConver
     package static let notWanted = LinkEnd(rawValue: 9)
     /// A member once, and never again.
     package static let removed = LinkEnd(rawValue: 10)
+    /// A recovery has put the two nodes into different clusters. Unlike ``removed``, it stops no earlier release.
+    package static let givenUp = LinkEnd(rawValue: 11)
 
     package var description: String {
         switch self {
@@ -101,6 +106,7 @@ package struct LinkEnd: RawRepresentable, Hashable, Sendable, CustomStringConver
         case .silent: "silent for too long"
         case .notWanted: "not wanted"
         case .removed: "removed from the cluster"
+        case .givenUp: "given up by a recovery"
         default: "reason \(rawValue)"
         }
     }

@@ -30,6 +30,12 @@ package enum WireFormat {
     /// Largest frame before the two sides know each other.
     static let helloBytesMax = 1_024
 
+    /// Precedes the note at the end of a hello or a refusal, which is its length (UInt16) and itself: "NOTE".
+    static let noteMagic: UInt32 = 0x4E4F_5445
+
+    /// Longest note, in bytes.
+    package static let noteBytesMax = 255
+
     /// Longest text in a frame, in bytes: cluster ids and build versions.
     static let textBytesMax = 255
 

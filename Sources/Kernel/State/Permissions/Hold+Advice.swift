@@ -23,7 +23,7 @@ extension ClusterPermissions.Hold {
         return switch self {
         case .superseded:
             "Point the clients at the successor. List the writes here since the time that it was "
-                + "restored to, with 'conclave audit export --since TIME | grep readOnly.:false'. "
+                + "restored or recovered to, with 'conclave audit export --since TIME | grep readOnly.:false'. "
                 + "Copy what it lacks, as with 'conclave secret copy' and an access key, or from a snapshot, and repeat there what was revoked here. "
                 + "Then stop this cluster."
         // A rehearsal that stores no timeline, as below level `v0_11`, also counts as an unfinished resume.

@@ -7,9 +7,17 @@ package final class ServingCache: Sendable {
     private let changeIndex = Atomic<UInt64>(0)
     /// One more than the last log index at which there was no hold; 0 before the first check.
     private let checkedEndIndex = Atomic<UInt64>(0)
+    private let fence = Atomic(false)
+
+    /// Whether this node acts as a superseded cluster's, although its log does not say so: it was told of a recovery,
+    /// and lacks the majority or the feature level to record that. `apply` never reads it.
+    package var isFenced: Bool {
+        get { fence.load(ordering: .acquiring) }
+        set { fence.store(newValue, ordering: .releasing) }
+    }
 
     package var isKnownToServe: Bool {
-        checkedEndIndex.load(ordering: .acquiring) > changeIndex.load(ordering: .acquiring)
+        !isFenced && checkedEndIndex.load(ordering: .acquiring) > changeIndex.load(ordering: .acquiring)
     }
 
     /// Call it with each change that can supersede the cluster, or show it a takeover.

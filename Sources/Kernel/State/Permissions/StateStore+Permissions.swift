@@ -10,10 +10,11 @@ extension StateStore {
     package func permissions(at now: Timestamp = Timestamp(millisecondsSince1970: WallClock.milliseconds)) throws
         -> ClusterPermissions
     {
-        let isKnownToServe = servingCache.isKnownToServe
+        let (isKnownToServe, isFenced) = (servingCache.isKnownToServe, servingCache.isFenced)
         var (facts, index) = try environment.read { txn in
             (try permissionFacts(in: txn), try position(in: txn).appliedIndex)
         }
+        if isFenced { facts.role = .superseded }
         facts.hasClockJumped = steadyClock.holdsDeletions(at: now)
         guard !isKnownToServe else { return ClusterPermissions(facts) }
         facts.takenOverBy = try schema.pairedClusters?.standbysThatTookOver(in: self) ?? []

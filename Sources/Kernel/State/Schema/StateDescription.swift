@@ -45,7 +45,7 @@ package struct StateDescription: Sendable {
         commands: [
             AccountCommand.self, ClusterCommand.self, RekeyCommand.self, AnchorTrailCommand.self,
             SetAuditSwitch.self, MigrationStep.self,
-            ClusterAccountCommand.self, TimelineCommand.self,
+            ClusterAccountCommand.self, TimelineCommand.self, ReturnedMembersCommand.self,
         ],
         refusals: [TimelineFailure.self],
         tables: [
@@ -54,7 +54,8 @@ package struct StateDescription: Sendable {
         ],
         rows: [
             ClusterRecord.self, ClusterAccountRow.self, AuditSwitch.self, Rekeying.self, SessionKeys.self,
-            TimelineRow.self, RestorePause.self, RestorePauseEnd.self, RevertRecord.self,
+            TimelineRow.self, RestorePause.self, RestorePauseEnd.self, RevertRecord.self, FormerMembersRow.self,
+            RecoveryRecord.self,
         ],
         salvage: { try $0.salvageKernel() })
 }

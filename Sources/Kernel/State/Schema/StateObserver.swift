@@ -16,6 +16,8 @@ package enum StateEvent: Sendable {
     case refounded(isRestored: Bool)
     /// The cluster has found that it started from older disks, and has become a copy. See ``RevertRecord``.
     case reverted
+    /// The cluster has learned that a recovery gave up its nodes, and has become a superseded one.
+    case superseded
 }
 
 /// Keeps a capability's rows consistent with the kernel's.

@@ -81,14 +81,18 @@ extension StateStore {
 }
 
 extension Transition {
-    /// Also declares the succession, unless a region has rejected the cluster since the operator last did so.
+    /// Also declares the succession, unless the cluster was rejected or superseded since the operator last did so.
     /// Refused while the operator has yet to accept a ``RevertRecord``.
     package mutating func endRestorePause(in txn: inout WriteTransaction) throws {
         if mutation.level >= .v0_11 {
-            guard try store.timeline(in: txn).rejectedBy == nil else { throw StoreFailure.refusal(TimelineFailure()) }
+            let timeline = try store.timeline(in: txn)
+            guard timeline.rejectedBy == nil, timeline.role != .superseded else {
+                throw StoreFailure.refusal(TimelineFailure())
+            }
             if let revert = try store.revert(in: txn) {
                 guard revert.isAccepted else { throw StoreFailure.expired }
                 try delete(RevertRecord.key, in: &txn)
+                try forgetRecoveryLoss(in: &txn)
             }
             try declareSuccession(in: &txn)
         }

@@ -22,8 +22,9 @@ extension StateStore {
             let key = SessionKeys.Key(number: try sessionKeys(in: txn).current.number + 1, seed: SecureRandom.bytes(32))
             try sealOutsideLog(SessionKeys(current: key), at: SessionKeys.key, &txn)
             try sealOutsideLog(RestorePause(), at: RestorePause.key, &txn)
-            let revertKey = RevertRecord.prefix
-            _ = try tables.cluster.raw.delete(revertKey.span.bytes, in: &txn)
+            for key in [RevertRecord.prefix, FormerMembersRow.prefix, RecoveryRecord.prefix] {
+                _ = try tables.cluster.raw.delete(key.span.bytes, in: &txn)
+            }
             for observer in schema.observers { try observer.separateFromOriginal(self, in: &txn) }
         }
         try environment.synchronize()

@@ -19,6 +19,7 @@ package final class StateStore: Sendable {
     package let changeFeed = ChangeFeed()
     package let servingCache = ServingCache()
     package let revertChecks = RevertChecks()
+    package let recoveryContact = RecoveryContact()
     /// The failures of the background tasks that work on this copy of the state. Not replicated.
     package let taskFailures = TaskFailures()
     /// Tells whether the clocks have jumped. Not part of the state, so `apply` reads ``Mutation/steadyTime`` instead.

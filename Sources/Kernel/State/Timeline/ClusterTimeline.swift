@@ -42,6 +42,7 @@ package struct TimelinePosition: Hashable, Sendable {
 ///                               ▲────────── a region refuses ───────┘
 ///
 ///     original or successor ── a region reports a successor ──► superseded ── the operator declares ──► successor
+///                           └─ a recovery gave up its nodes ───────┘
 package struct ClusterTimeline: Equatable, Sendable {
     /// The raw values are stored.
     package enum Role: UInt8, Sendable {
@@ -61,7 +62,8 @@ package struct ClusterTimeline: Equatable, Sendable {
     package var role: Role
     /// Oldest first, each with the last index that this timeline has inherited from it.
     package var ancestors: [TimelinePosition]
-    /// The region that refused this cluster's succession, or reported its successor. Nil while ``isActive``.
+    /// The region that refused this cluster's succession, or reported its successor. Nil while ``isActive``, and if
+    /// only a recovered cluster has superseded this one.
     package var rejectedBy: String?
 
     package init(id: TimelineID, role: Role, ancestors: [TimelinePosition] = [], rejectedBy: String? = nil) {

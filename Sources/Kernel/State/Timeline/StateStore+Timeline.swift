@@ -23,7 +23,13 @@ package struct TimelineRow: SingleRow {
 }
 
 extension StateStore {
-    package func timeline() throws -> ClusterTimeline { try environment.read { txn in try timeline(in: txn) } }
+    /// Returns the timeline that this node acts on: the stored one, but superseded while ``ServingCache/isFenced``.
+    package func timeline() throws -> ClusterTimeline {
+        let isFenced = servingCache.isFenced
+        var timeline = try environment.read { txn in try self.timeline(in: txn) }
+        if isFenced { timeline.role = .superseded }
+        return timeline
+    }
 
     /// Below ``FeatureLevel/v0_11``, `apply` never writes the row, so the ``RestorePause`` decides whether the cluster
     /// is a copy.

@@ -23,12 +23,12 @@ extension Transition {
         try put(TimelineRow(timeline), in: &txn)
     }
 
-    mutating func recordRevert(_ evidence: RevertRecord.Evidence, sharedIndex: UInt64, in txn: inout WriteTransaction)
-        throws
-    {
+    mutating func recordRevert(
+        _ evidence: RevertRecord.Evidence, sharedIndex: UInt64, evenInCopy: Bool = false, in txn: inout WriteTransaction
+    ) throws {
         var timeline = try store.timeline(in: txn)
         let stored = try store.revert(in: txn)
-        guard timeline.isActive || stored != nil else { return }
+        guard timeline.isActive || stored != nil || evenInCopy else { return }
         var record = stored ?? RevertRecord(detectedAt: mutation.at)
         switch evidence {
         case .backup(let backup): record.backup = backup
@@ -64,24 +64,45 @@ extension Transition {
         recordSystemEvent(isSuperseded ? KernelAuditAction.clusterSuperseded : .successionRefused, ["region": region])
     }
 
+    /// Makes the cluster superseded, since a recovered one has taken its place, and begins the ``RestorePause``.
+    mutating func stepDownAfterRecovery(in txn: inout WriteTransaction) throws {
+        var timeline = try store.timeline(in: txn)
+        guard timeline.role != .superseded else { return }
+        timeline.role = .superseded
+        try put(TimelineRow(timeline), in: &txn)
+        try put(RestorePause(), in: &txn)
+        store.servingCache.invalidate(at: index)
+        recordSystemEvent(KernelAuditAction.clusterSuperseded, ["timeline": "\(timeline.id)"])
+        try notifyObservers(.superseded, in: &txn)
+    }
+
     /// Refuses changes to the resources and permissions of a superseded cluster, since its successor would never see
     /// them.
     func checkNotSuperseded(in txn: borrowing WriteTransaction) throws {
         // Tests the pause first, which costs an active cluster one lookup and no decryption.
         guard mutation.level >= .v0_11, try store.hasRestorePause(in: txn),
-            try !store.workPermissions(in: txn).write.isAllowed, changesClientData
+            try !store.workPermissions(in: txn).write.isAllowed, mutation.changesClientData(in: store.schema)
         else { return }
         throw StoreFailure.refusal(TimelineFailure())
     }
+}
+
+extension Mutation {
+    /// Whether a client or an operator would miss the change if it were lost.
+    package func isWorthRescuing(in schema: Schema) -> Bool {
+        changesClientData(in: schema) || command.value is RekeyCommand
+            || command.lowDiskExemption.map { $0 != .pairedLink } == true
+            || origin?.callRecord != nil && command.value.effects(in: schema).commit != .accessDates
+    }
 
     /// False for the cluster's own upkeep, and for the dates that reads record.
-    private var changesClientData: Bool {
-        let command = mutation.command.value
+    fileprivate func changesClientData(in schema: Schema) -> Bool {
+        let command = command.value
         if command is RekeyCommand { return false }
         if case .changeIdentities(let change)? = command as? AccountCommand {
             return change.rows.contains { ChangeIdentities.isShared($0.key) }
         }
-        let effects = command.effects(in: store.schema)
+        let effects = command.effects(in: schema)
         return effects.commit != .accessDates
             && (effects.resource != nil || !effects.otherResources.isEmpty || effects.permissions != .unchanged)
     }

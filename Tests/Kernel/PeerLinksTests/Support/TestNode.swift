@@ -76,7 +76,7 @@ final class Recorder: PeerTransportHandler, Sendable {
         }
     }
 
-    func refused(by node: NodeID, _ end: LinkEnd) { state.withLock { $0.refusals[node] = end } }
+    func refused(by node: NodeID, _ end: LinkEnd, note: [UInt8]) { state.withLock { $0.refusals[node] = end } }
 }
 
 /// A transport on a loop of its own, listening on loopback.

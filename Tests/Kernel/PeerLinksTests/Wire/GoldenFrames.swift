@@ -36,6 +36,10 @@ enum GoldenFrames {
             .refusal(.noCommonVersion),
             "000000020301"),
         Sample(
+            "refusal with a note",
+            .refusal(.givenUp, note: [7, 8]),
+            "0000000a030b4e4f544500020708"),
+        Sample(
             "close",
             .close(.shuttingDown),
             "000000020406"),

@@ -51,6 +51,11 @@ extension Transition {
         throws
     {
         try stepDown(isSuperseded: verdict == .superseded, rejectedBy: region, in: &txn)
+        try leaveRegions(in: &txn)
+    }
+
+    /// Pauses every region, and forgets that it has accepted this cluster.
+    mutating func leaveRegions(in txn: inout WriteTransaction) throws {
         try resetRegionHistories(isRestored: true, in: &txn)
         for name in try store.replicas.regions(in: txn).map(\.region.name) {
             var succession = try store.replicas.succession(ofRegion: name, in: txn)

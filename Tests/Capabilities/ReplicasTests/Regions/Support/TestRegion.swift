@@ -226,5 +226,5 @@ private final class NoPeers: PeerTransportHandler, Sendable {
         loop.makeFailedFuture(CancellationError())
     }
     func standing(of node: NodeID, certificate: Certificate) -> PeerStanding { .unknown }
-    func refused(by node: NodeID, _ end: LinkEnd) {}
+    func refused(by node: NodeID, _ end: LinkEnd, note: [UInt8]) {}
 }

@@ -1,0 +1,187 @@
+internal import Logging
+internal import NIOCore
+internal import PeerLinks
+internal import Raft
+internal import RecoveryRules
+internal import State
+
+/// What this process has found out since a peer told it that it is no member.
+struct DismissalState {
+    /// A peer's word that this node was removed, which its own state does not confirm.
+    struct Removal {
+        let peer: NodeID
+        let heardAt = NIODeadline.now()
+        var isChecking = false
+        var hasMajority = false
+    }
+
+    var removal: Removal?
+    /// When this process first heard the stored notice. A node never exits on the file alone.
+    var heardAt: NIODeadline?
+    /// The latest comparison with the survivor's log, and this node's last entry at that time.
+    var comparison: (last: EntryID, changes: OwnChanges)?
+    var isComparing = false
+}
+
+/// A node that a recovery gave up: gathers the `FormerMemberFacts`, and carries out their step.
+extension PeerDesk {
+    /// How long a node with nothing to rescue waits for the other former members.
+    private static let dismissalWait = TimeAmount.seconds(10)
+    /// How long a removed node looks for a majority, and how long if it is linked with one that may yet elect a leader.
+    private static let removalWait = (alone: TimeAmount.seconds(5), linked: TimeAmount.seconds(20))
+
+    /// Handles the refusal of a peer that this node has dialled, and knows as a member.
+    func refused(by peer: NodeID, _ end: LinkEnd, note: [UInt8]) {
+        if end == .givenUp, let notice = RecoveryNote(received: note)?.notice { return receive(notice) }
+        guard end == .removed else { return }
+        if peer == recovery.file.dismissal?.notice.recovery.survivor {
+            return store.recoveryContact.update { $0.claimedAt = .now }
+        }
+        if recovery.dismissal.removal == nil { recovery.dismissal.removal = .init(peer: peer) }
+        followRemoval()
+    }
+
+    func receive(_ notice: RecoveryNote.Notice) {
+        // A node that knows of the removals is on the recovered side. A survivor that is still linked was cloned.
+        guard !nodes.contains(where: notice.recovery.gaveUp),
+            transport.statistics()[notice.recovery.survivor]?.isUp != true
+        else { return }
+        if notice.claimsPlace { store.recoveryContact.update { $0.claimedAt = .now } }
+        if recovery.file.dismissal?.notice.recovery.time == notice.recovery.time {
+            updateRecoveryFile { $0.dismissal?.notice = notice }
+        } else {
+            guard replacesStoredNotice(notice) else { return }
+            updateRecoveryFile { $0.dismissal = .init(notice: notice) }
+            (recovery.dismissal.heardAt, recovery.dismissal.comparison) = (nil, nil)
+        }
+        if recovery.dismissal.heardAt == nil {
+            recovery.dismissal.heardAt = .now()
+            logger.warning(
+                "a recovery gave this node up; keep its data, and run 'conclave status'",
+                metadata: ["survivor": "\(notice.recovery.survivor)"])
+        }
+        followDismissal()
+    }
+
+    /// Of two recoveries, the node follows the one that can still supersede its cluster.
+    private func replacesStoredNotice(_ notice: RecoveryNote.Notice) -> Bool {
+        guard let facts = dismissalFacts else { return true }
+        return notice.claimsPlace && !recovery.row.steppedDownFor.contains(notice.recovery.time)
+            && (facts.notice == .givenUpByInactiveCluster || facts.progress == .overruled)
+    }
+
+    // MARK: After a recovery
+
+    private var dismissalFacts: FormerMemberFacts? {
+        guard let stored = recovery.file.dismissal else { return nil }
+        let hasFollowed = stored.isOverruled || recovery.row.steppedDownFor.contains(stored.notice.recovery.time)
+        let hasMajority = node.passesBarrier || stored.hasMajority && stored.notice.claimsPlace && !hasFollowed
+        let comparison = recovery.dismissal.comparison
+        return FormerMemberFacts(
+            notice: stored.notice.claimsPlace ? .givenUp : .givenUpByInactiveCluster,
+            progress: !hasFollowed ? .none : recovery.timeline.role == .superseded ? .steppedDown : .overruled,
+            quorum: hasMajority ? .proven : isLinkedWithMajority ? .linked : .none,
+            mayHaveOwnChanges: stored.firstOwnChangeAt != nil || comparison?.changes != OwnChanges.none,
+            hasWaited: comparison?.last == node.lastEntry
+                && recovery.dismissal.heardAt.map { .now() - $0 >= Self.dismissalWait } == true)
+    }
+
+    /// A node without a majority reports only once it has compared its log.
+    var conditionToReport: FormerMemberCondition? {
+        let condition = dismissalFacts?.condition
+        let isCompared = recovery.dismissal.comparison != nil || recovery.file.dismissal?.firstOwnChangeAt != nil
+        return condition == .alone && !isCompared ? nil : condition
+    }
+
+    func followDismissal() {
+        guard let survivor = recovery.file.dismissal?.notice.recovery.survivor else { return }
+        if store.recoveryContact.facts.isOverruleRequested {
+            updateRecoveryFile { $0.dismissal?.isOverruled = true }
+        }
+        guard let facts = dismissalFacts, let stored = recovery.file.dismissal else { return }
+        let step = facts.nextStep
+        store.recoveryContact.update {
+            $0.survivor = step != .carryOn || facts.progress == .steppedDown ? survivor : nil
+            $0.hasMajority = facts.condition == .superseded
+            $0.firstOwnChangeAt = stored.firstOwnChangeAt
+        }
+        store.servingCache.isFenced = step != .carryOn
+        if stored.isOverruled { store.recoveryContact.update { $0.isOverruleRequested = false } }
+        if facts.progress != .overruled { compareLog(with: stored) }
+        switch step {
+        case .carryOn, .wait: break
+        case .stepDown:
+            updateRecoveryFile { $0.dismissal?.hasMajority = true }
+            proposeIfPossible(.stepDown(recoveredAt: stored.notice.recovery.time))
+        case .exit:
+            ended(
+                "node \(node.id) was removed from the cluster by a recovery, whose survivor, node \(survivor), had all "
+                    + "its changes; to come back, join again with an empty data directory")
+        }
+    }
+
+    /// Repeats the comparison when the log has changed, until it finds a change, or can no longer tell.
+    private func compareLog(with stored: RecoveryFile.Dismissal) {
+        let (last, previous) = (node.lastEntry, recovery.dismissal.comparison)
+        guard stored.firstOwnChangeAt == nil, !recovery.dismissal.isComparing, previous?.last != last,
+            previous == nil || node.board.facts.leader == nil || store.servingCache.isFenced
+        else { return }
+        recovery.dismissal.isComparing = true
+        let made = stored.notice.recovery
+        node.eventLoop.makeFutureWithTask { [node, store] in
+            await node.ownChanges(after: made, through: last.index, in: store)
+        }.assumeIsolated().whenSuccess { [self] changes in
+            recovery.dismissal.isComparing = false
+            guard recovery.file.dismissal?.notice.recovery == made else { return }
+            recovery.dismissal.comparison = (last, changes)
+            if case .since(let time) = changes { updateRecoveryFile { $0.dismissal?.firstOwnChangeAt = time } }
+        }
+    }
+
+    private var isLinkedWithMajority: Bool {
+        let voters = node.board.facts.membership.membership.allVoters
+        let links = transport.statistics()
+        return voters.count { $0 == node.id || links[$0]?.isUp == true } > voters.count / 2
+    }
+
+    // MARK: After a peer's word of a removal
+
+    /// A peer that was recovered by a release before 0.13.0 cannot tell a recovery from a removal.
+    func followRemoval() {
+        guard let removal = recovery.dismissal.removal else { return }
+        let rejoin = "to come back, join again with an empty data directory"
+        if let own = try? store.node(node.id), own.state != .active {
+            return ended("node \(node.id) was removed from the cluster; its data may be deleted: \(rejoin)")
+        }
+        let isLinked = isLinkedWithMajority
+        let facts = FormerMemberFacts(
+            notice: .removed, progress: .none, quorum: removal.hasMajority ? .proven : isLinked ? .linked : .none,
+            mayHaveOwnChanges: true,
+            hasWaited: .now() - removal.heardAt >= (isLinked ? Self.removalWait.linked : Self.removalWait.alone))
+        switch facts.nextStep {
+        case .carryOn, .wait: lookForMajority()
+        case .stepDown:
+            recovery.dismissal.removal = nil
+            // The survivor's time of joining stands for that of the recovery, since it is the same on every node.
+            let time = nodes.first { $0.id == removal.peer }?.addedAt ?? Timestamp(millisecondsSince1970: 0)
+            let unknown = MajorityRecovery(
+                time: time, survivor: removal.peer, timeline: recovery.timeline.id,
+                lastEntry: EntryID(term: .zero, index: .zero), commit: .zero)
+            receive(.init(recovery: unknown, claimsPlace: true))
+        case .exit:
+            ended(
+                "node \(node.id) was removed from the cluster, as node \(removal.peer) says; if that was by 'conclave "
+                    + "cluster recover', keep its data, which may have the only copy of some writes; \(rejoin)")
+        }
+    }
+
+    private func lookForMajority() {
+        guard recovery.dismissal.removal?.isChecking == false else { return }
+        recovery.dismissal.removal?.isChecking = true
+        node.eventLoop.makeFutureWithTask { [node] in try await node.handle.catchUp() }.assumeIsolated().whenComplete {
+            [self] result in
+            recovery.dismissal.removal?.isChecking = false
+            if case .success = result { recovery.dismissal.removal?.hasMajority = true }
+        }
+    }
+}
