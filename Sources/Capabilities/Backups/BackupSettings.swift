@@ -18,6 +18,7 @@ package struct BackupSettings: Sendable {
     let reserveFreeByteCount: Int
     /// The flags with which a command reaches the store.
     private var storeFlags = ""
+    let storeNote: StoreNote
 
     package init(_ source: SettingsSource, dataDirectory: String, sealKeyFile: String, reserveFreeByteCount: Int)
         throws(CommandFailure)
@@ -25,6 +26,7 @@ package struct BackupSettings: Sendable {
         self.dataDirectory = dataDirectory
         self.sealKeyFile = sealKeyFile
         self.reserveFreeByteCount = reserveFreeByteCount
+        storeNote = StoreNote(of: StoreNote.places + Self.s3AccessSettings, in: source)
         switch (
             try source.read("snapshot-directory", Self.parseDirectory), try source.read("snapshot-url", S3Address.parse)
         )
@@ -42,6 +44,15 @@ package struct BackupSettings: Sendable {
         case (_?, _?):
             throw CommandFailure("snapshot-directory and snapshot-url exclude each other; give one of them")
         }
+    }
+
+    func requireStore() throws(CommandFailure) -> any SnapshotStore {
+        guard let store else {
+            throw CommandFailure(
+                "this node has no snapshot-directory and no snapshot-url; name the same place in the configuration of "
+                    + "every node, and restart it")
+        }
+        return store
     }
 
     /// Returns the command that restores the newest state of a snapshot's series on this machine.

@@ -57,6 +57,9 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
         seriesGuard = SeriesGuard(snapshots: snapshots, logger: node.logger)
         storeMonitor = SnapshotStoreMonitor(snapshots, on: node.member.node.id, dataDirectory: node.directory.path)
         verifier = BackupVerifier(snapshots: snapshots, logger: node.logger)
+        // Error ignored: the file's verification tries again, and reports a failure.
+        try? settings.storeNote.save(in: node.directory)
+        node.member.fileVerifier.add([settings.storeNote.verifiedFile(in: node.directory)])
         tasks = [Task { await RootSealTask(node: node).run() }, Task { [storeMonitor] in await storeMonitor.run() }]
     }
 

@@ -104,11 +104,12 @@ enum BackupsFindingCode: String, FindingCode {
                 .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     The backup has files that this cluster has not written, as from a \
-                    [cloned machine](docs/run/backup.md#a-cloned-machine). The cluster backs up into another series.
+                    [cloned machine](docs/run/backup.md#a-cloned-machine), or a practice copy that was resumed by mistake. \
+                    The cluster backs up into another series.
                     """,
                 fix:
-                    "Stop the clone. Then set the schedule again on the original, which marks its series as the right one. "
-                    + "If there is no clone, the machines were reverted: restore the series that the finding names."
+                    "Stop the clone or copy. Then set the schedule again on the original, which marks its series as the right one. "
+                    + "If there is neither, the machines were reverted: restore the series that the finding names."
             )
         case .backupDatedAhead:
             FindingEntry(

@@ -1,8 +1,12 @@
 package import API
 package import ArgumentParser
 internal import Backups
+internal import CommandLine
+internal import Node
 package import Operator
+internal import RecoveryRules
 package import State
+internal import Synchronization
 internal import Telemetry
 
 /// Takes a cluster on from an older state: after a restore, a revert, a salvage or the loss of a majority. `RecoveryFacts`
@@ -11,26 +15,49 @@ package struct RecoveryCapability<Main: Program>: SimpleCapability {
     package static var stateDescription: StateDescription { .none }
     package static var services: [Service] { [] }
     package static var auditActions: [any DocumentedAuditAction] { [] }
-    package static var findingCodes: [any FindingCode] { [] }
+    package static var findingCodes: [any FindingCode] { RecoveryFindingCode.allCases }
     package static var limits: [LimitSection] { [] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [OperatorResume.self] }
     package static var adminRoutes: [AdminRoute<Self>] {
         [
-            AdminRoute(ResumeRequest.self) { try await $1.answer(on: $0.node, with: $0.backup()) },
+            AdminRoute(ResumeRequest.self) { try await $1.answer(on: $0.node, with: $0.backup(), $0.check()) },
             AdminRoute(RotationRequest.self) { try await $1.answer(on: $0.node) },
         ]
     }
 
+    /// Holds the check, which exists once all capabilities do.
+    private final class CheckReference: Sendable {
+        let value = Mutex<RecoveryCheck?>(nil)
+    }
+
     private let node: NodeContext
+    private let runningCheck = CheckReference()
 
     package init(on node: NodeContext) { self.node = node }
 
     private func backup() throws -> BackupWitness { try node.capability(BackupsCapability<Main>.self).witness }
 
+    private func check() throws -> RecoveryCheck {
+        guard let check = runningCheck.value.withLock({ $0 }) else { throw CommandFailure.notServingYet }
+        return check
+    }
+
     package func makeComponents() -> [any Component] { [] }
-    package func serve(_ services: Services) -> [any LeaderTask] { [] }
+
+    package func serve(_ services: Services) -> [any LeaderTask] {
+        // A program without backups has nothing to compare.
+        guard let backup = try? backup() else { return [] }
+        let check = RecoveryCheck(
+            on: node, backup: backup, watchInterval: .seconds(services.allowsShortSchedules ? 3 : 30))
+        runningCheck.value.withLock { $0 = check }
+        node.store.revertChecks.add { [weak check] _ in
+            try check?.facts(at: WallClock.now) ?? RecoveryFacts(.restart, .running)
+        }
+        return [check]
+    }
+
     package func addMetrics(to page: inout MetricsPage) {}
-    package func findings() async throws -> [Finding] { [] }
+    package func findings() async throws -> [Finding] { try runningCheck.value.withLock { $0 }?.findings() ?? [] }
     package func close() async {}
 }

@@ -29,6 +29,8 @@ public enum PlantedRegionFault: CaseIterable, Sendable {
     // Recovery
     /// A restored cluster delivers before its operator has resumed the regions.
     case restoreDoesNotPause
+    /// A cluster that continues from a survivor resumes a region that has newer changes.
+    case recoveryIgnoresNewerRegion
     /// Nothing is sent again after either region was restored.
     case newHistoryIgnored
     /// A rejoin drops the versions that its plan promised to keep.

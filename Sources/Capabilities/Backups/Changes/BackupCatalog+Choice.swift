@@ -17,10 +17,16 @@ extension BackupCatalog {
         let copies = all.filter(isCopy)
         if copies.count == all.count { return latestByDate(of: copies) }
         guard let latest = latest(of: all.filter { !isCopy($0) && $0.label.role != .superseded }),
-            !all.contains(where: { $0.mayHaveReplaced(latest) }),
+            latest.writerLabel == .confirmed && rivalsHaveEnded(before: latest, among: all)
+                || !all.contains(where: { $0.mayHaveReplaced(latest) }),
             copies.allSatisfy({ end(of: $0) < end(of: latest) })
         else { return nil }
         return latest
+    }
+
+    /// Whether the series has gone on after all that may have replaced it.
+    private func rivalsHaveEnded(before series: BackupSeries, among all: [BackupSeries]) -> Bool {
+        all.allSatisfy { !$0.mayHaveReplaced(series) || end(of: $0) < end(of: series) }
     }
 
     /// Whether the series may not have been the cluster's at `time`, although no other one covers that time.

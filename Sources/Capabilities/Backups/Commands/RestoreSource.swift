@@ -128,9 +128,10 @@ struct RestoreSource {
 
     /// Loads the state into an empty store.
     ///
-    /// - Returns: The losses of a salvage; nil for a normal restore.
-    func load(_ store: StateStore) throws -> [Salvage.Loss]? {
+    /// - Returns: The losses of a salvage, and where it leaves its original's history; nil for a normal restore.
+    func load(_ store: StateStore) throws -> (losses: [Salvage.Loss], fork: RecoveryRecord.Fork)? {
         let salvage = Salvage(into: store)
+        var committedIndex: UInt64?
         switch sourceData {
         case .replay(let replay, _):
             try store.install(replay.backup)
@@ -141,6 +142,7 @@ struct RestoreSource {
         case .snapshot(let backup, _): try salvage.read(backup)
         case .directory(let directory):
             try salvage.read(stateDirectory: directory.stateDirectory)
+            committedIndex = try store.committedIndex()
             do {
                 let node = try NodeIdentity.read(from: directory.identityFile, keyring: keyring).node
                 try salvage.replayLog(try directory.nodeSettings(keyring: keyring, node: node))
@@ -155,7 +157,11 @@ struct RestoreSource {
         }
         // Validate the rows now, because the new cluster's checksums will cover them as they are.
         try store.checkRows()
-        return salvage.losses
+        let last = try store.committedPosition()
+        let fork = RecoveryRecord.Fork(
+            timeline: try store.timeline().id, committedIndex: committedIndex ?? last.index, lastIndex: last.index,
+            lastTerm: last.term)
+        return (salvage.losses, fork)
     }
 
     /// Applies the shipped changes to the loaded state.

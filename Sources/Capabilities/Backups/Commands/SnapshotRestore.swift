@@ -7,6 +7,7 @@ internal import Keyring
 internal import Logging
 internal import Node
 internal import Operator
+internal import S3
 internal import Seals
 internal import Secrets
 internal import State
@@ -36,7 +37,7 @@ extension SnapshotCommands {
                     access keys, rights and rotations that it has undone. Nodes of the old cluster do \
                     not belong to the new one: let new ones join. The new node goes on with the seal that has opened the backup, and with those \
                     that all nodes shared; in the package's directory, without --data-dir, it gets this machine's seal key. Sessions of the old cluster do not work in the new one. It is a copy until you run 'conclave \
-                    operator resume'. With --salvage, <file> may also be the data directory of a stopped node.
+                    operator resume'. With --salvage, <file> may also be the data directory of a stopped node. A salvage says if the backup is newer.
                     Example:
                       conclave operator snapshot restore s3://backups/conclave/ --at latest --s3-credentials-file credentials --data-dir /var/lib/conclave
                       conclave operator snapshot restore /mnt/backups/ --at 2026-01-31T12:00:00Z --seal-key-file seal.key --data-dir /var/lib/conclave
@@ -68,6 +69,7 @@ extension SnapshotCommands {
         @Flag(name: .customLong("setup-step"), help: .private)
         var isSetupStep = false
 
+        @OptionGroup(title: BackupFlags.comparisonTitle) var backup: BackupFlags
         @OptionGroup var seal: SealOptions
         @OptionGroup var firstNode: FirstNodeOptions
 
@@ -114,7 +116,8 @@ extension SnapshotCommands {
             let store: StateStore
             let regions: [String]
             do {
-                (restored, store) = try await restore(source, as: node, to: directory, undo: directorySetup.undo)
+                (restored, store) = try await restore(
+                    source, as: node, to: directory, sealKeyFile: sealPath, undo: directorySetup.undo)
                 regions = try store.pairedClusters().map(\.name)
                 // The keyring file marks a directory as a node's, so it is written last.
                 if let serviceKey {
@@ -183,7 +186,7 @@ extension SnapshotCommands {
 
         /// - Returns: The result to print, and the new node's state.
         private func restore(
-            _ source: RestoreSource, as node: FirstNode, to directory: DataDirectory,
+            _ source: RestoreSource, as node: FirstNode, to directory: DataDirectory, sealKeyFile: String,
             undo: @escaping @Sendable () -> Void
         ) async throws -> (RestoreResult, StateStore) {
             let progress = ProgressLine(isSalvage ? "Salvaging" : "Restoring the snapshot")
@@ -191,9 +194,16 @@ extension SnapshotCommands {
             let keyring = source.keyring
             let region = source.region
             let store = try directory.openStore(keyring: keyring, region: region, schema: Main.schema)
-            let losses = try source.load(store)
+            let salvage = try source.load(store)
             let time = try await source.replayChanges(in: store, progress: progress)
             let index = try store.committedIndex()
+            var survey: BackupSurvey?
+            if let fork = salvage?.fork {
+                progress.update("Comparing with the backup")
+                survey = try await BackupSurvey(
+                    of: store, at: fork, isSalvage: true, flags: storeFlags, node: DataDirectory(path: arguments.file),
+                    scratch: directory, sealKeyFile: sealKeyFile, now: WallClock.now)
+            }
             progress.update("Making the first node")
             try store.separateFromOriginal(isSalvaged: isSalvage)
             guard let id = try store.clusterRecord()?.nextNodeID else {
@@ -201,7 +211,9 @@ extension SnapshotCommands {
             }
             let data = try NodeData(directory: directory, store: store, node: id, reserveFreeByteCount: 0)
             let key = try PrivateKey.generateP256()
-            try await Refounding(data, undo: undo).begin(as: try node.registryEntry(key: key), at: WallClock.now)
+            try await Refounding(data, undo: undo).begin(
+                as: try node.registryEntry(key: key), at: WallClock.now,
+                then: survey?.commands(at: try store.level()) ?? [])
             guard let cluster = try store.clusterRecord() else {
                 preconditionFailure("the cluster record vanished during the restore")
             }
@@ -213,8 +225,20 @@ extension SnapshotCommands {
             let restored = RestoreResult(
                 clusterId: keyring.clusterID, region: region, node: id.raw, secrets: UInt64(try store.secrets.count()),
                 caFile: directory.caFile, index: index, restoredTo: time?.rfc3339,
-                scheduleCommand: try store.backups.scheduleBeforeRestore()?.command, lost: losses)
+                scheduleCommand: try store.backups.scheduleBeforeRestore()?.command, lost: salvage?.losses,
+                backup: survey)
             return (restored, store)
+        }
+
+        /// The flags for the backup's place. A scheduled snapshot that is salvaged lies in its backup.
+        private var storeFlags: [String: String] {
+            var flags = backup.settingValues.merging(arguments.source.s3.settingValues) { $1 }
+            let slash = arguments.file.lastIndex(of: "/")
+            let name = slash.map { String(arguments.file[$0...].dropFirst()) } ?? arguments.file
+            guard backup.settingValues.isEmpty, SnapshotName.time(in: name) != nil else { return flags }
+            let place = slash.map { String(arguments.file[..<$0]) } ?? "."
+            flags[S3Address.hasScheme(by: place) ? "snapshot-url" : "snapshot-directory"] = place
+            return flags
         }
 
         private struct RestoreResult: Encodable {
@@ -232,6 +256,8 @@ extension SnapshotCommands {
             let scheduleCommand: String?
             /// What the salvage could not recover; nil without `--salvage`.
             let lost: [Salvage.Loss]?
+            /// What the backup has; nil without `--salvage`.
+            let backup: BackupSurvey?
             /// What changed after the restored time; nil unless `--at` gives a time.
             var undone: UndoneChanges?
 
@@ -247,7 +273,7 @@ extension SnapshotCommands {
             var salvageText: String {
                 let list = (lost ?? []).map { "  \($0.subject.asOneLine): \($0.text.asOneLine)\n" }.joined()
                 return "Salvaged \(secrets) \(secrets == 1 ? "secret" : "secrets"). "
-                    + (list.isEmpty ? "No loss was found.\n" : "Losses:\n" + list)
+                    + (list.isEmpty ? "No loss was found.\n" : "Losses:\n" + list) + (backup?.text ?? "")
             }
         }
     }

@@ -1,17 +1,26 @@
 internal import CommandLine
 internal import Keyring
+internal import RecoveryRules
 internal import State
 
 extension SnapshotSource {
     /// Warns if the store has changes that a restore of the snapshot alone leaves out.
     func warnOfChanges(after snapshot: LocalSnapshot, _ backup: Backup, schema: Schema) async {
+        var facts = RecoveryFacts(.restore, .planning)
+        var detail = ""
         do {
-            guard let end = try await endOfChanges(after: snapshot, backup, schema: schema) else { return }
+            if let end = try await endOfChanges(after: snapshot, backup, schema: schema) {
+                (facts.backup, detail) = (.newer, end.rfc3339)
+            }
+        } catch { (facts.backup, detail) = (.unavailable, "\(error)") }
+        switch facts.nextStep {
+        case .offerRestore:
             FileHandles.printToStandardError(
-                "Warning: the backup has later changes, up to \(end.rfc3339), which this restore leaves out. "
+                "Warning: the backup has later changes, up to \(detail), which this restore leaves out. "
                     + "To have them, restore with --at latest.")
-        } catch {
-            FileHandles.printToStandardError("Warning: it is not known whether the backup has later changes: \(error)")
+        case .warn:
+            FileHandles.printToStandardError("Warning: it is not known whether the backup has later changes: \(detail)")
+        default: break
         }
     }
 

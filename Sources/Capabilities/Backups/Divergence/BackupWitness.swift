@@ -26,7 +26,14 @@ package struct BackupWitness: Sendable {
     /// - Parameter taken: The changes that the cluster is about to take from regions.
     package func report(on backup: RevertRecord.NewerBackup, afterTaking taken: [Difference]) async -> NewerBackupReport
     {
-        await LostHistory(snapshots).report(on: backup, afterTaking: taken)
+        await LostHistory(snapshots.history).report(on: backup, afterTaking: taken)
+    }
+
+    /// Compares a recovered cluster with the backup from before its recovery.
+    package func compare(with former: RecoveryRecord.FormerBackup, recoveredAt time: Timestamp) async
+        -> FormerBackupVerdict
+    {
+        await FormerBackupSearch(history: snapshots.history, former: former, recoveredAt: time).run()
     }
 
     /// The schedule that a restore has dropped, as the options that would set it; nil if there is none, or another was

@@ -14,11 +14,12 @@ extension ForeignWriter {
             BackupsFindingCode.backupForeignWriter,
             text:
                 "The backup series '\(series)' has files that this cluster has not written, so a clone of its machines "
-                + "may be running. This cluster backs up into another series. If there is no clone, these machines were "
-                + "reverted, and lack that series' values and revocations: restore its newest snapshot with "
+                + "may be running, or a restored copy that was resumed. This cluster backs up into another series. If "
+                + "that copy is the true successor, stop this cluster. If there is no clone and no copy, these machines "
+                + "were reverted, and lack that series' values and revocations: restore its newest snapshot with "
                 + "'conclave operator snapshot restore SNAPSHOT --at latest'.",
             advice:
-                "If there is a clone, stop it\(isRecorded ? "" : ", and finish the upgrade"). Then, only on the original: "
+                "If there is a clone or a practice copy, stop it\(isRecorded ? "" : ", and finish the upgrade"). Then, only on the original: "
                 + "\(schedule.command) --data-dir DIRECTORY",
             since: noticedAt)
     }

@@ -26,6 +26,7 @@ struct DivergenceSearch: Sendable {
     private var unreadSegments: [SegmentName] = []
     private var failingSince: ContinuousClock.Instant?
     private var inspector: FileInspector?
+    private var successors = SuccessorSearch()
 
     /// What one round works with.
     struct Round {
@@ -68,7 +69,10 @@ struct DivergenceSearch: Sendable {
         }
         if let divergence { return divergence }
         lastIndexes = lastIndexes.suffix(1) + [series.segments.last?.lastIndex ?? lastIndexes.last ?? 0]
-        return try await searchLaterSeries(names, after: series, round)
+        if let divergence = try await searchLaterSeries(names, after: series, round) { return divergence }
+        return try await successors.run(after: schedule, among: names, round).map {
+            Divergence(schedule: $0, overlap: LogOverlap(), writtenAt: $0.start, sharedUntil: schedule.start)
+        }
     }
 
     /// Returns the segments that would show another writer: the last one, and those that repeat a log index.
@@ -100,7 +104,7 @@ struct DivergenceSearch: Sendable {
         if let inspector { return inspector }
         try await round.state.catchUpUnlessStalled()
         let made = FileInspector(
-            snapshots: round.snapshots, reader: round.reader,
+            history: round.snapshots.history, reader: round.reader,
             lastIndex: try round.snapshots.store.committedIndex(), storedIndexMax: round.startIndex ?? .max)
         inspector = made
         return made

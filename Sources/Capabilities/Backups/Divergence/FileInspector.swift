@@ -11,14 +11,14 @@ internal import State
 struct FileInspector: Sendable {
     private static let readTimeout = Duration.seconds(15)
 
-    let snapshots: SharedSnapshots
+    let history: LocalHistory
     let reader: any BackupReader
     /// The end of the history to compare with.
     let lastIndex: UInt64
     /// This cluster has stored no entry after this one. That decides for entries that the node no longer knows.
     var storedIndexMax = UInt64.max
 
-    private var store: StateStore { snapshots.store }
+    private var store: StateStore { history.store }
 
     /// - Returns: Nil if the file is gone, or not authentic.
     /// - Throws: ``StoreAccessFailure``.
@@ -33,7 +33,7 @@ struct FileInspector: Sendable {
                 continue
             }
             if ownEntries.isEmpty {
-                ownEntries = await ownLog(entry.index...min(segment.lastIndex, lastIndex))[...]
+                ownEntries = await history.committedEntries(entry.index...min(segment.lastIndex, lastIndex))[...]
             }
             if let own = ownEntries.popFirst() {
                 matches.append((entry.index, own.term == entry.term && own.sealedBytes == entry.sealedBytes))
@@ -56,7 +56,9 @@ struct FileInspector: Sendable {
             if index > lastIndex || index >= windowStart {
                 matches.append((index, index <= lastIndex && ours[index] == theirs[index]))
             } else {
-                matches.append((index, await ownLog(index...index).first.flatMap(id).map { $0 == theirs[index] }))
+                matches.append(
+                    (index, await history.committedEntries(index...index).first.flatMap(id).map { $0 == theirs[index] })
+                )
             }
         }
         return overlap(matches)
@@ -91,7 +93,7 @@ struct FileInspector: Sendable {
         let files = try await reader.listChangeFiles(schedule.changeFilePrefix(KeyringName.kind), after: "")
         for keyringName in BackupSeries(schedule, files: files).keyrings.reversed().map({ $0.text(in: schedule) }) {
             if let content = try await read(keyringName), let sealed = try? SealedKeyring(content, from: keyringName),
-                sealed.clusterID == store.keyring.clusterID, let key = await snapshots.sealKey(opening: [sealed]),
+                sealed.clusterID == store.keyring.clusterID, let key = await history.sealKey(opening: [sealed]),
                 let segment = try? LogSegment(opening: file, ofChangeFile: name, with: try sealed.open(with: key))
             {
                 return segment
@@ -123,7 +125,7 @@ struct FileInspector: Sendable {
         defer { withExtendedLifetime(file) {} }
         do {
             let keyrings = try await SharedDirectory.runSerially { try Backup.keyrings(path: file.path) }
-            let key = await snapshots.sealKey(opening: keyrings.filter { $0.clusterID == store.keyring.clusterID })
+            let key = await history.sealKey(opening: keyrings.filter { $0.clusterID == store.keyring.clusterID })
             return try await SharedDirectory.runSerially {
                 try RecentProposals(
                     of: try key.map { try Backup(path: file.path, seal: $0) }
@@ -137,10 +139,6 @@ struct FileInspector: Sendable {
             try Task.checkCancellation()
             return nil
         }
-    }
-
-    private func ownLog(_ indexes: ClosedRange<UInt64>) async -> [Applier.Entry] {
-        await snapshots.member.node.committedEntries(indexes, byteCountMax: 256 << 10)
     }
 
     private func id(of entry: Applier.Entry) -> [UInt8]? {

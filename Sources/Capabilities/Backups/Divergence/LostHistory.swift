@@ -5,16 +5,16 @@ internal import Processes
 internal import Replicas
 internal import State
 
-/// Compares a reverted cluster with the backup series that is ahead of it, in scratch copies.
+/// Compares a reverted or recovered cluster with the backup series that is ahead of it, in scratch copies.
 struct LostHistory: Sendable {
-    private let snapshots: SharedSnapshots
+    private let history: LocalHistory
 
-    private var store: StateStore { snapshots.store }
+    private var store: StateStore { history.store }
     private var reserve: (directory: String, byteCount: Int) {
-        (snapshots.settings.dataDirectory, snapshots.settings.reserveFreeByteCount)
+        (history.settings.dataDirectory, history.settings.reserveFreeByteCount)
     }
 
-    init(_ snapshots: SharedSnapshots) { self.snapshots = snapshots }
+    init(_ history: LocalHistory) { self.history = history }
 
     /// Returns the newest series that has changes which this cluster lacks, or may have; nil if nothing is lost.
     func find(_ divergence: Divergence) async throws -> RevertRecord.NewerBackup? {
@@ -51,14 +51,14 @@ struct LostHistory: Sendable {
     }
 
     /// - Parameter adjustLosses: Gets what this cluster lacks, and the series' newest state.
-    private func report(
+    func report(
         on backup: RevertRecord.NewerBackup, in listed: BackupCatalog? = nil,
         adjustLosses: @escaping @Sendable ([Difference], StateStore) throws -> [Difference]
     ) async -> NewerBackupReport {
-        let address = { snapshots.settings.store?.address(of: $0) ?? $0 }
+        let address = { history.settings.store?.address(of: $0) ?? $0 }
         var report = NewerBackupReport(
             series: backup.series,
-            restoreCommand: snapshots.settings.restoreCommand(from: address("\(backup.series)-TIME.snapshot")))
+            restoreCommand: history.settings.restoreCommand(from: address("\(backup.series)-TIME.snapshot")))
         do {
             let catalog = if let listed { listed } else { try await listCatalog() }
             guard let series = catalog.allSeries.first(where: { $0.name == backup.series }),
@@ -67,11 +67,12 @@ struct LostHistory: Sendable {
             // Both times are by the writer's clock, since that of a reverted machine may be behind.
             if catalog.end(of: series) > backup.until { report.laterWriteAt = catalog.end(of: series).rfc3339 }
             let name = try catalog.snapshot(for: .latest, in: series.schedule)
-            report.restoreCommand = snapshots.settings.restoreCommand(from: address(name))
+            report.restoreCommand = history.settings.restoreCommand(from: address(name))
             let (replay, newer) = try await load(name, of: series, in: catalog)
             do { try await replay.advance(newer, to: .latest, keepingFree: reserve) } catch {
                 report.problem = "\(error)"
             }
+            guard try newer.committedIndex() > backup.sharedIndex else { return report }
             let fork = try? await state(at: backup.sharedIndex, before: series, in: catalog)
             (report.lost, report.changedHere) = try await runBlocking { try compare(with: newer, forkedAt: fork) }
             report.lost = try await runBlocking { [lost = report.lost] in try adjustLosses(lost, newer) }
@@ -88,15 +89,15 @@ struct LostHistory: Sendable {
         return report
     }
 
-    private func listCatalog() async throws -> BackupCatalog {
-        try await BackupCatalog(try snapshots.requireSnapshotStore(), cluster: store.keyring.clusterID)
+    func listCatalog() async throws -> BackupCatalog {
+        try await BackupCatalog(try history.settings.requireStore(), cluster: store.keyring.clusterID)
     }
 
     private func load(_ name: String, of series: BackupSeries, in catalog: BackupCatalog) async throws -> (
         BackupReplay, StateStore
     ) {
         let replay = try await BackupReplay(
-            snapshot: name, of: series, in: catalog.reader, clusterKeys: store.keyring, unseal: snapshots.sealKey)
+            snapshot: name, of: series, in: catalog.reader, clusterKeys: store.keyring, unseal: history.sealKey)
         let scratch = try await SharedDirectory.runSerially {
             try StateStore.scratch(
                 replay.backup, in: reserve.directory, keepingFree: reserve.byteCount, schema: store.schema
@@ -110,17 +111,21 @@ struct LostHistory: Sendable {
         -> StateStore?
     {
         guard index > 0 else { return nil }
-        let inspector = FileInspector(snapshots: snapshots, reader: catalog.reader, lastIndex: index)
+        let inspector = FileInspector(history: history, reader: catalog.reader, lastIndex: index)
         for series in catalog.allSeries.reversed() where series.schedule.start <= newer.schedule.start {
             for name in catalog.snapshots where series.schedule.isInSchedule(name) {
-                guard series.base(of: name)?.index ?? 0 <= index,
-                    let overlap = try? await inspector.overlap(ofSnapshot: name), overlap.foreignIndex == nil
-                else { continue }
+                let base = series.base(of: name)
+                guard base?.index ?? 0 <= index else { continue }
+                // The state of a stopped node may not have reached a snapshot that its log shares.
+                if history.member != nil || base == nil || series.schedule != newer.schedule {
+                    guard let overlap = try? await inspector.overlap(ofSnapshot: name), overlap.foreignIndex == nil
+                    else { continue }
+                }
                 let (replay, scratch) = try await load(name, of: series, in: catalog)
                 // Error ignored: the log may have the entries that the segments lack.
                 try? await replay.advance(scratch, toIndex: index, keepingFree: reserve)
                 while case let first = try scratch.committedIndex() + 1, first <= index {
-                    let entries = await snapshots.member.node.committedEntries(first...index, byteCountMax: 256 << 10)
+                    let entries = await history.committedEntries(first...index)
                     guard let last = entries.last else { return nil }
                     let segment = LogSegment(lastIndex: last.index, entries: entries, stateHash: nil)
                     _ = try await runBlocking { try scratch.replay([segment], until: .index(index)) }

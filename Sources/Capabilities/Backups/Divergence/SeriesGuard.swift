@@ -224,7 +224,7 @@ final class SeriesGuard: Sendable {
         var lost: RevertRecord.NewerBackup?
         var evidence = RecoveryFacts.Evidence.rival
         if cause == .revert {
-            lost = try await LostHistory(snapshots).find(divergence)
+            lost = try await LostHistory(snapshots.history).find(divergence)
             evidence = lost == nil ? .nothingNewer : .newer
             logger.warning(
                 "this cluster has started behind its backup; those files stay, and a new backup series starts",
@@ -276,7 +276,7 @@ final class SeriesGuard: Sendable {
         // A schedule of snapshots alone works without access to the folder of changes.
         guard let files = try? await reader.listChangeFiles(prefix, after: ""),
             let note = BackupSeries(schedule, files: files).revertNote, try store.revert()?.backup != note,
-            try await FileInspector(snapshots: snapshots, reader: reader, lastIndex: 0)
+            try await FileInspector(history: snapshots.history, reader: reader, lastIndex: 0)
                 .open(note.noteName(in: schedule), in: schedule) != nil
         else { return }
         leadership.withLock { $0.pendingRevert = note }

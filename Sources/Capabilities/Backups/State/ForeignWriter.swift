@@ -1,8 +1,8 @@
 package import ByteCodec
 package import State
 
-/// Records that another cluster with this one's identity, such as a cloned machine, has written to the backup while
-/// this one was running. Since ``FeatureLevel/v0_12``.
+/// Records that another cluster with this one's identity, such as a cloned machine or a resumed practice copy, has
+/// written to the backup while this one was running. Since ``FeatureLevel/v0_12``.
 package struct ForeignWriter: Equatable, Sendable {
     package var noticedAt: Timestamp
     /// The start of the series that has its files. Earlier series are not reported again.

@@ -59,10 +59,7 @@ extension SharedSnapshots {
     }
 
     /// Returns the key of one of this node's unattended seals that opens one of the keyrings.
-    func sealKey(opening keyrings: [SealedKeyring]) async -> SealKey? {
-        await SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: store.keyring.clusterID).key(
-            among: store.keyring.seals, opening: keyrings)
-    }
+    func sealKey(opening keyrings: [SealedKeyring]) async -> SealKey? { await history.sealKey(opening: keyrings) }
 
     /// Returns after a timeout too, since the replay names what is missing.
     private func waitUntilShipped(_ index: UInt64) async throws {

@@ -73,14 +73,7 @@ final class SharedSnapshots: Sendable {
         try mayWrite(to: schedule) && store.permissions().pruneBackups.isAllowed
     }
 
-    func requireSnapshotStore() throws -> any SnapshotStore {
-        guard let snapshotStore = settings.store else {
-            throw CommandFailure(
-                "this node has no snapshot-directory and no snapshot-url; name the same place in the configuration of every node, and restart it"
-            )
-        }
-        return snapshotStore
-    }
+    func requireSnapshotStore() throws -> any SnapshotStore { try settings.requireStore() }
 
     /// Checks that this node could take over the backup: it reads the newest snapshot, and a follower also writes.
     func checkTakeover(_ backups: BackupRecord) async throws {

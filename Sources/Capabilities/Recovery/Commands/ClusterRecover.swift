@@ -1,4 +1,5 @@
 package import ArgumentParser
+internal import Backups
 internal import ClusterIdentity
 internal import CommandLine
 internal import Crypto
@@ -6,6 +7,8 @@ internal import Keyring
 internal import Logging
 internal import Node
 package import Operator
+internal import RecoveryRules
+internal import S3
 internal import Seals
 internal import State
 internal import Telemetry
@@ -23,10 +26,11 @@ package struct ClusterRecover<Main: Program>: AsyncParsableCommand, NodeFilesCom
                 "After the loss of a majority: show a surviving node's log position, and make that node the only member.",
             discussion: """
                 For a node that is stopped. Run it with --dry-run on every survivor first: the one with the highest term, \
-                and in that term the highest index, knows most. On that one, and on no other, run it with \
-                --accept-data-loss instead. Writes that only other nodes had are lost. Then start it, and let new nodes \
-                join with empty data directories. Delete the data of all other old nodes. If more than half of them were \
-                started again, they would form the old cluster again, beside the new one, and take writes.
+                and in that term the highest index, knows most. The plan also says if the backup is newer, and then prints \
+                the restore that loses less. Otherwise, on that survivor and on no other, run it with --accept-data-loss \
+                instead. Then start the node, and let new nodes join with empty data directories. Keep the data of the \
+                other old nodes: it may have the only copy of later writes. If they return, 'conclave status' says how \
+                to rescue those.
 
                 Example:
                   conclave cluster recover --dry-run --data-dir /var/lib/conclave
@@ -36,6 +40,8 @@ package struct ClusterRecover<Main: Program>: AsyncParsableCommand, NodeFilesCom
     @Option(help: "Directory of the survivor, which is stopped. (or CONCLAVE_DATA_DIR; default: the package's)")
     var dataDir: String?
     @OptionGroup var seal: SealOptions
+    @OptionGroup(title: BackupFlags.comparisonTitle) var backup: BackupFlags
+    @OptionGroup(title: S3Options.title) var s3: S3Options
     @OptionGroup var confirmation: Confirmation<DataLossConsent>
     @Option(help: "Output: text or json.")
     var format = OutputFormat.text
@@ -71,7 +77,10 @@ package struct ClusterRecover<Main: Program>: AsyncParsableCommand, NodeFilesCom
         }
         let refounding = Refounding(data)
         let survey = try refounding.survey()
-        let otherVoters = try data.store.nodes().filter { $0.id != identity.node && survey.membership.isVoter($0.id) }
+        let departed = try RecoveryFile.read(for: data.settings).dismissingSurvivor
+        let otherVoters = try data.store.nodes().filter {
+            $0.id != identity.node && $0.id != departed && survey.membership.isVoter($0.id)
+        }
         // Running peers would refuse a certificate that is not valid now, and so seem lost.
         var shownIdentity = identity
         if let record = try data.store.clusterRecord(), case let now = WallClock.seconds,
@@ -82,10 +91,28 @@ package struct ClusterRecover<Main: Program>: AsyncParsableCommand, NodeFilesCom
         }
         let reachableNodes = try await PeerProbe.answering(
             among: otherVoters, identity: shownIdentity, version: Release.version, logger: .quiet)
-        let plan = RecoveryPlan(identity.node, survey, reachableNodes: reachableNodes)
+        let fork = RecoveryRecord.Fork(
+            timeline: try store.timeline().id, committedIndex: survey.commit.raw, lastIndex: survey.last.index.raw,
+            lastTerm: survey.last.term.raw)
+        var plan = RecoveryPlan(
+            identity.node, survey, reachableNodes: reachableNodes, regions: try store.pairedClusters().map(\.name))
+        plan.isRescue = departed != nil
+        if plan.blockedReason == nil, !plan.isRescue {
+            let progress = ProgressLine("Comparing with the backup")
+            defer { progress.end() }
+            plan.backup = try await BackupSurvey(
+                of: store, at: fork, isSalvage: false, flags: backup.settingValues.merging(s3.settingValues) { $1 },
+                node: directory, scratch: directory, sealKeyFile: sealPath, now: WallClock.now)
+        }
         let acceptsLoss = confirmation.isConfirmed
         if let reason = plan.blockedReason, acceptsLoss { throw CommandFailure(reason) }
-        if acceptsLoss { try await refounding.takeOver(at: WallClock.now) }
+        if acceptsLoss {
+            let level = FeatureLevel(rawValue: survey.membership.featureLevel)
+            if let record = plan.backup?.unstoredRecord(at: level) {
+                try PendingRecovery(directory: directory).save(record)
+            }
+            try await refounding.takeOver(at: WallClock.now, then: plan.backup?.commands(at: level) ?? [])
+        }
         let startCommand = directory.startCommand(
             sealKeyFile: sealPath, api: ownRecord.apiAddress, peers: ownRecord.peerAddress)
         FileHandles.print(

@@ -15,6 +15,10 @@ struct OperatorResume: AsyncParsableCommand {
             A cluster that has started from older disks resumes in the same way. Its plan also names a newer backup, \
             from which nothing is taken. If that plan loses anything, --yes is not enough: pass --accept-data-loss.
 
+            So does a cluster that 'conclave cluster recover' or a salvage has left behind its backup or a region. After \
+            those, the command also confirms that you have rescued the changes of former members that have returned, \
+            or gives up a backup that cannot be compared.
+
             After the clocks have jumped by more than a day, it confirms the new time, and lists the deletions that \
             are then due. In a script, that needs --accept-data-loss.
 
@@ -100,7 +104,7 @@ struct OperatorResume: AsyncParsableCommand {
     private func send(confirming plan: String?) throws -> ResumePlan {
         let request = ResumeRequest(
             takesNewer: !keepRestored, plan: plan, acceptsLoss: confirmation.acceptsLoss,
-            confirmsClockJump: !once && (plan == nil || confirmation.acceptsLoss))
+            confirmsClockJump: !once && (plan == nil || confirmation.acceptsLoss), showsRecoveries: !once)
         return try JSONText.value(ResumePlan.self, from: try node.sendRequest(request))
     }
 }

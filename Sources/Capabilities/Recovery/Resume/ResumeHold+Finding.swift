@@ -7,7 +7,8 @@ extension ResumeHold {
     package func finding(for region: String) -> Finding {
         let cause =
             switch self {
-            case .awaitingOperator(let problem): problem ?? "It may have changes that this cluster lacks."
+            case .awaitingOperator(let problem):
+                problem ?? "It may have changes that this cluster lacks, and that no plan has listed."
             case .approved: "It resumes by itself once it has answered, if that loses nothing more than was accepted."
             }
         return Finding(

@@ -5,7 +5,14 @@ extension ResumePlan {
     var text: String {
         guard hasChanges else { return "No restore has paused anything in this cluster. There is nothing to resume.\n" }
         var text = clockJump?.text ?? ""
-        if isReverted == true {
+        if let formerMembers { text += formerMembers.rescue + "\nThis command takes nothing from them.\n" }
+        if isRecovered == true {
+            text += "This cluster was recovered from a node that lacked later changes.\n"
+            if let time = newerBackup?.laterWriteAt {
+                text += "The other nodes wrote to the backup at \(time), and may still run. "
+                text += "If they still serve clients, stop this cluster instead.\n"
+            }
+        } else if isReverted == true {
             text += "This cluster has started from older disks. "
             if let time = newerBackup?.laterWriteAt {
                 text += "The original wrote to the backup at \(time), after that start, and is probably running. "
@@ -16,12 +23,15 @@ extension ResumePlan {
             if isContested == true { text += "Another cluster with this identity was seen running.\n" }
             text += "If this is the original, and a clone ran while it was down or cut off, the newer changes are "
             text += "the clone's: stop it, discard them with --keep-restored, and do not restore its backup.\n"
-            if regions.contains(where: { $0.state == .unreachable }) {
-                text += "The values and revocations of a region that does not answer stay missing here.\n"
-            }
+        }
+        if isReverted == true, regions.contains(where: { $0.state == .unreachable }) {
+            text += "The values and revocations of a region that does not answer stay missing here.\n"
         }
         if isCopy {
-            text += "This cluster will take the place of the original. Go on only if that is gone for good: "
+            text +=
+                isRecovered == true
+                ? "Go on only if the other old nodes are gone, stopped or superseded: "
+                : "This cluster will take the place of the original. Go on only if that is gone for good: "
             text += "otherwise both change the same passwords.\n"
             if !regions.isEmpty { text += "A region that still reaches the original will refuse this.\n" }
         }
@@ -31,6 +41,7 @@ extension ResumePlan {
             text += "The backup has not been compared yet, and may have values and revocations that this cluster "
             text += "lacks. Make sure that the leader can read it, and run this command again.\n"
         }
+        if givesUpBackup == true { text += "If you go on, this cluster stops trying to compare that backup.\n" }
         if let foreignSeries {
             text += "The backup series \(foreignSeries) has files that this cluster has not written, and is not "
             text +=
@@ -53,6 +64,8 @@ extension ResumePlan {
         for region in regions where heldRegions?.contains(region.region) != true {
             text += "Region \(region.region) is resumed. Changes taken from it: \(region.taken.count).\n"
         }
+        if formerMembers != nil, failure == nil { text += "The former members are no longer reported.\n" }
+        if givesUpBackup == true { text += "The backup from before the recovery is given up.\n" }
         if clockJump != nil { text += "The new time is confirmed.\n" }
         return text + (backupSchedule == nil || backupProblem != nil ? "" : "Backups are resumed.\n")
     }

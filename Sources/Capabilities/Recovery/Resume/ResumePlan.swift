@@ -36,29 +36,37 @@ package struct ResumePlan: Codable, Sendable {
     /// Why this node cannot follow that schedule.
     var backupProblem: String?
     var resumesRotations: Bool
-    /// This and the next four are nil unless the cluster has a `RevertRecord`.
+    /// Nil unless the cluster has a `RevertRecord`.
     var isReverted: Bool?
     /// Without the changes that a region supplies.
     var newerBackup: NewerBackupReport?
     /// Whether a standby follows KMS keys whose lost changes nothing can list.
     var hasUncomparedKeys: Bool?
-    /// Whether the backup may be newer, but has not been read since the revert.
+    /// Whether the backup may be newer, but has not been read since the revert or recovery.
     var hasUncomparedBackup: Bool?
     /// A backup series that has another writer's files, and is not compared.
     var foreignSeries: String?
     /// See `RevertRecord.isContested`.
     var isContested: Bool?
+    /// Whether the revert is a result of `conclave cluster recover` or a salvage.
+    var isRecovered: Bool?
+    /// Whether the cluster stops waiting for its backup from before a recovery.
+    var givesUpBackup: Bool?
+    var formerMembers: FormerMembers?
     var clockJump: ClockJumpPlan?
     /// The regions that are still paused after the plan was carried out; nil before.
     package var heldRegions: [String]?
 
-    var hasChanges: Bool { resumesCluster || clockJump != nil }
+    var hasChanges: Bool { resumesCluster || clockJump != nil || formerMembers != nil || givesUpBackup == true }
     private var resumesCluster: Bool { isCopy || !regions.isEmpty || backupSchedule != nil || resumesRotations }
 
     /// Whether `--yes` is not enough.
     var needsConsentToLoss: Bool {
-        RecoveryFacts(
-            isReverted == true ? .restart : .restore, .resuming, backup: backupEvidence, regions: regionEvidence
+        let cause: RecoveryFacts.Cause =
+            isReverted == true ? .restart : givesUpBackup == true ? .lostMajority : .restore
+        return RecoveryFacts(
+            cause, .resuming, backup: backupEvidence, regions: regionEvidence,
+            formerMembers: formerMembers.map { $0.isMajority ? .rival : .newer } ?? .nothingNewer
         ).nextStep == .requireConsent
     }
 
@@ -77,8 +85,13 @@ package struct ResumePlan: Codable, Sendable {
 
     /// What the operator vouches for.
     var condition: String {
-        guard resumesCluster else { return "If the clocks are right" }
-        return "If the original is gone for good" + (clockJump == nil ? "" : " and the clocks are right")
+        var clauses: [String] = []
+        if resumesCluster, isRecovered != true { clauses.append("the original is gone for good") }
+        if isRecovered == true { clauses.append("this cluster shall go on without what the plan does not take") }
+        if formerMembers != nil { clauses.append("the former members' writes and revocations are repeated here") }
+        if givesUpBackup == true { clauses.append("the backup is lost for good") }
+        if clockJump != nil { clauses.append("the clocks are right") }
+        return "If " + clauses.joined(separator: " and ")
     }
 
     /// Covers all that the plan takes and loses.
@@ -98,6 +111,8 @@ package struct ResumePlan: Codable, Sendable {
             bytes.write(newerBackup.lost.digest)
             bytes.write(newerBackup.problem == nil)
         }
+        if let formerMembers { bytes.write(formerMembers.rescue) }
+        if let givesUpBackup { bytes.write(givesUpBackup) }
         return SHA256.hash(bytes.span.bytes).planID
     }
 }

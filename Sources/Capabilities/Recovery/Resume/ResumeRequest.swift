@@ -14,6 +14,8 @@ struct ResumeRequest: AdminRequest {
     var acceptsLoss: Bool?
     /// False for an unattended job, and nil from a release that does not show a jump of the clocks in its plan.
     var confirmsClockJump: Bool?
+    /// Nil from a release whose plan shows neither former members nor a backup that is given up.
+    var showsRecoveries: Bool?
 
     static var jsonWrapperKey: String? { "resume" }
     /// Allows for large regions. The node itself gives up on one that makes no progress.
@@ -25,11 +27,16 @@ struct ResumeRequest: AdminRequest {
             ["plan": plan, "keepRestored": takesNewer ? nil : "true"])
     }
 
-    func answer(on node: NodeContext, with backup: BackupWitness) async throws -> AdminHandler.Response {
+    func answer(on node: NodeContext, with backup: BackupWitness, _ check: RecoveryCheck) async throws
+        -> AdminHandler.Response
+    {
         let regions = try RegionResumer(on: node)
+        let recovery = try await RecoveryResumer(regions.localCluster, check: check)
         var result = try await regions.resumePlan(takingNewer: takesNewer)
         let revert = try await RevertResumer(regions.localCluster, backup: backup)
         try await revert?.extend(&result)
+        result.backupSchedule = try backup.droppedSchedule()
+        recovery.extend(&result, offersDecisions: showsRecoveries == true)
         if plan != nil {
             guard acceptsLoss == true || !result.needsConsentToLoss else {
                 throw CommandFailure(
@@ -37,11 +44,13 @@ struct ResumeRequest: AdminRequest {
                         + (acceptsLoss == nil ? " to the command of this node's release" : ""))
             }
             result = try await regions.resume(result, takingNewer: takesNewer, approvedID: plan)
-            if result.failure == nil { try await revert?.accept(result) }
+            if result.failure == nil {
+                try await revert?.accept(result)
+                try await recovery.finish(result)
+            }
         }
         result.plan = result.id
         if confirmsClockJump != true { result.clockJump = nil }
-        result.backupSchedule = try backup.droppedSchedule()
         if result.backupSchedule != nil { result.backupProblem = backup.storeProblem }
         if plan != nil {
             try await result.clockJump?.confirm(on: node)

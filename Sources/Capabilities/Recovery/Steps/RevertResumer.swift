@@ -9,13 +9,15 @@ struct RevertResumer {
     private static let backupTimeout = Duration.seconds(15)
 
     private let localCluster: LocalClusterContext
-    private let backup: BackupWitness
+    private let backup: BackupWitness?
     private let isBackupExamined: Bool
     private let record: RevertRecord
 
     /// Returns nil unless the cluster is reverted. Waits for the backup's evidence, since a region's may come first.
-    init?(_ localCluster: LocalClusterContext, backup: BackupWitness) async throws {
-        isBackupExamined = try await localCluster.wait(for: Self.backupTimeout) { try !backup.isUnexamined() }
+    ///
+    /// - Parameter backup: Nil for a simulated cluster, which has none.
+    init?(_ localCluster: LocalClusterContext, backup: BackupWitness?) async throws {
+        isBackupExamined = try await localCluster.wait(for: Self.backupTimeout) { try backup?.isUnexamined() != true }
         guard let record = try localCluster.store.revert() else { return nil }
         self.localCluster = localCluster
         self.backup = backup
@@ -28,7 +30,7 @@ struct RevertResumer {
         plan.newerBackup = await backupReport(afterTaking: plan.regions.flatMap(\.taken))
         if !isBackupExamined, record.backup == nil { plan.hasUncomparedBackup = true }
         // A machine that was reverted with its memory takes its own lost files for a clone's.
-        let foreignSeries = try backup.foreignSeries()
+        let foreignSeries = try backup?.foreignSeries()
         if foreignSeries != record.backup?.series { plan.foreignSeries = foreignSeries }
         plan.isContested = record.isContested
         let revokedKeys = plan.regions.flatMap(\.revokedKeys).subjects
@@ -64,7 +66,7 @@ struct RevertResumer {
 
     private func backupReport(afterTaking taken: [Difference] = []) async -> NewerBackupReport? {
         guard let newer = record.backup else { return nil }
-        return await backup.report(on: newer, afterTaking: taken)
+        return await backup?.report(on: newer, afterTaking: taken)
     }
 }
 

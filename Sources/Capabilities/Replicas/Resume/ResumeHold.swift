@@ -23,6 +23,9 @@ package enum ResumeHold: Equatable, Sendable {
     /// - `losses`: The digest of the losses that the operator has accepted.
     case approved(Policy, losses: Digest)
 
+    /// The hold that `conclave cluster recover` gives each region. It ends by itself if nothing is lost.
+    static let afterRecovery = ResumeHold.approved(.keepRestored, losses: [Difference]().digest)
+
     package var isApproved: Bool { if case .approved = self { true } else { false } }
 }
 
@@ -66,6 +69,12 @@ extension RecoveryQueries {
         if let hold = try store.get(ResumeHold.key(of: region), in: txn) { return hold }
         // A succession below `FeatureLevel.v0_11` stores no hold. A fork resets the history ID until a delivery.
         return timeline.parent != nil && record.remoteHistoryID == 0 ? .awaitingOperator(problem: nil) : nil
+    }
+
+    /// Returns the regions that have not been compared since `conclave cluster recover`.
+    package func regionsUncomparedSinceRecovery() throws -> [String] {
+        guard try store.recoveryRecord()?.isSalvage == false else { return [] }
+        return try store.replicas.regions().map(\.region.name).filter { try resumeHold(of: $0) == .afterRecovery }
     }
 
     func wasKeyCreatedDuringHold(_ keyID: String, of account: AccountID, in txn: borrowing ReadTransaction) throws

@@ -244,7 +244,7 @@ extension Transition {
             if needsComparison { record.isPaused = true }
             try save(record, in: &txn)
             if needsComparison {
-                try save(.approved(.keepRestored, losses: [Difference]().digest), of: record.region.name, in: &txn)
+                try save(ResumeHold.afterRecovery, of: record.region.name, in: &txn)
             }
             guard isRestored, mutation.level >= .v0_6 else { continue }
             // Checks each replica with its primary, which may have removed the replica since the snapshot and would not

@@ -2,6 +2,7 @@ internal import ByteCodec
 internal import Crypto
 internal import LMDB
 internal import NIOCore
+internal import RecoveryRules
 internal import RegionLinks
 internal import Replicas
 internal import State
@@ -48,7 +49,7 @@ struct ResumeChannel: DeliveryChannel {
         if let comparison {
             guard let changes = try await changes(answering: comparison, policy) else { return nil }
             guard changes.lost.isEmpty || changes.lost.digest == acceptedLosses else {
-                try await finish(hold, problem: "It has changes that this cluster lacks, and that no plan has listed.")
+                try await reportUnlistedChanges(under: hold)
                 return nil
             }
             try beginFetching(changes, policy)
@@ -87,6 +88,19 @@ struct ResumeChannel: DeliveryChannel {
                 WantedItem(part: .init(resource: $0), isNew: try store.recovery.lastChange(of: $0, in: txn) == nil)
             }[...]
         }
+    }
+
+    private mutating func reportUnlistedChanges(under hold: ResumeHold) async throws {
+        let isRecovered = try store.recovery.regionsUncomparedSinceRecovery().contains(region)
+        if isRecovered, RegionFaultInjector.isPlanted(.recoveryIgnoresNewerRegion) {
+            return try await finish(hold, problem: nil)
+        }
+        if RecoveryFacts(isRecovered ? .lostMajority : .restore, .running, regions: .newer).nextStep == .recordRevert {
+            self = Self(to: region, of: localCluster)
+            try await localCluster.handle.proposeAndWait(.recovery(.recordLoss(.region(region, isContested: false))))
+                .throwIfRefused()
+        }
+        try await finish(hold, problem: "It has changes that this cluster lacks, and that no plan has listed.")
     }
 
     private mutating func finish(_ hold: ResumeHold, problem: String?) async throws {

@@ -5,8 +5,11 @@ extension Finding {
     /// Returns the finding of a reverted cluster. A superseded one has its own, with another fix.
     static func revert(in store: StateStore) throws -> [Finding] {
         guard let record = try store.revert(), try store.permissions().write.isAllowed else { return [] }
+        let isRecovered = try store.recoveryRecord()?.hasFoundLoss == true
         var sentences = [
-            "This cluster has started from older disks, or is a clone.",
+            isRecovered
+                ? "This cluster was recovered from a node that lacked later changes."
+                : "This cluster has started from older disks, or is a clone.",
             "It may serve old values, and accept revoked access keys and grants.",
         ]
         if let backup = record.backup { sentences.append(backup.text) }
@@ -23,9 +26,11 @@ extension Finding {
             sentences.append(
                 "Region \(standby) has taken over, so run 'conclave region rejoin \(standby)' after the resume.")
         }
-        sentences.append(
-            "Only if the newer changes are from a clone that ran while this cluster was down or cut off: stop the "
-                + "clone, and discard them by resuming with --keep-restored.")
+        if !isRecovered {
+            sentences.append(
+                "Only if the newer changes are from a clone that ran while this cluster was down or cut off: stop the "
+                    + "clone, and discard them by resuming with --keep-restored.")
+        }
         return [
             Finding(
                 ClusterFindingCode.clusterReverted, text: sentences.joined(separator: " "),

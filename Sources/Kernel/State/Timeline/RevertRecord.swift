@@ -1,8 +1,8 @@
 package import ByteCodec
 package import LMDB
 
-/// Records that the cluster has started from older disks, and lacks changes that its backup or a region has
-/// (regions.md R29). The cluster is then a copy, like a restored one, but keeps its backups and notifications.
+/// Records that the cluster has started from older disks or a recovery, and lacks changes that its backup or a region
+/// has (regions.md R29, R35). The cluster is then a copy, like a restored one, but keeps its backups and notifications.
 ///
 /// The row ends with the ``RestorePause``. Since ``FeatureLevel/v0_12``.
 package struct RevertRecord: Equatable, Sendable {

@@ -16,6 +16,7 @@ package enum TimelineCommand: Equatable, Sendable {
     case recordRevert(RevertRecord.Evidence, sharedIndex: UInt64)
     /// Sets ``RevertRecord/isAccepted``. Fails with ``StoreFailure/expired`` if the record names another backup.
     case acceptRevert(backup: RevertRecord.NewerBackup?)
+    case recovery(RecoveryChange)
 }
 
 extension TimelineCommand: StateCommand {
@@ -27,6 +28,7 @@ extension TimelineCommand: StateCommand {
         case 2: self = .forkAfterRecovery(commitIndex: try reader.number())
         case 3: self = .recordRevert(try reader.read(), sharedIndex: try reader.number())
         case 4: self = .acceptRevert(backup: try reader.read())
+        case 5: self = .recovery(try reader.read())
         default: throw .unknownValue
         }
     }
@@ -45,6 +47,9 @@ extension TimelineCommand: StateCommand {
         case .acceptRevert(let backup):
             bytes.write(UInt8(4))
             bytes.write(backup)
+        case .recovery(let change):
+            bytes.write(UInt8(5))
+            bytes.write(change)
         }
     }
 
@@ -52,15 +57,23 @@ extension TimelineCommand: StateCommand {
         switch self {
         case .declareSuccession, .forkAfterRecovery: .v0_11
         case .recordRevert, .acceptRevert: .v0_12
+        case .recovery: .v0_13
         }
     }
+
+    private var mayRevert: Bool {
+        switch self {
+        case .recordRevert, .recovery(.recordLoss): true
+        default: false
+        }
+    }
+
     package func effects(in schema: Schema) -> CommandEffects {
         // A revert ends the approved access requests.
-        let permissions: CommandEffects.PermissionChange =
-            if case .recordRevert = self { .accountRevision } else { .unchanged }
+        let permissions: CommandEffects.PermissionChange = mayRevert ? .accountRevision : .unchanged
         return CommandEffects(resource: nil, otherResources: [], permissions: permissions, commit: .beforeResponse)
     }
-    package var lowDiskExemption: Revocation? { if case .recordRevert = self { .pairedLink } else { nil } }
+    package var lowDiskExemption: Revocation? { mayRevert ? .pairedLink : nil }
     package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
@@ -72,6 +85,7 @@ extension TimelineCommand: StateCommand {
         case .recordRevert(let evidence, let sharedIndex):
             try transition.recordRevert(evidence, sharedIndex: sharedIndex, in: &txn)
         case .acceptRevert(let backup): try transition.acceptRevert(backup: backup, in: &txn)
+        case .recovery(let change): try transition.execute(change, in: &txn)
         }
         return .done
     }
