@@ -11,6 +11,7 @@ from rotating import finish_rotation
 
 from support import findings, functions
 from support.admin import admin_output
+from support.copies import OldSnapshot
 from support.identities import document
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name
@@ -256,6 +257,19 @@ def test_empty_account_is_green_only_while_all_findings_are_known(window, fresh_
     console.page.clock.fast_forward(20_000)
     console.assert_text("cannot tell what needs attention", "The connection to this node is lost")
     expect(console.page.locator("main .good")).to_have_count(0)
+
+
+@LONG
+def test_findings_of_a_copy_share_one_fix(window, fresh_node, tmp_path):
+    admin_output(fresh_node, "cluster", "account", "set", ACCOUNT)
+    snapshot = OldSnapshot(fresh_node, tmp_path / "saved")
+    try:
+        console = window(snapshot.restore().start()).load().sign_in()
+        item = card(console, "Needs attention").locator("li", has_text="cluster-is-copy")
+        expect(item).to_contain_text("rotation-paused")
+        assert card(console, "Needs attention").inner_text().count("conclave operator resume") == 1
+    finally:
+        snapshot.end()
 
 
 @LONG

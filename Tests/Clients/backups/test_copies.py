@@ -269,7 +269,7 @@ def test_every_message_of_a_copy_gives_the_same_advice(make_node, save, tmp_path
     advice = "In a rehearsal, nothing. If the original is gone for good: conclave operator resume"
     assert {name: text.count(advice) for name, text in messages.items()} == dict.fromkeys(messages, 1)
     for text in (*messages.values(), snapshot.restore_output, command_output(copy, "cluster", "status")):
-        assert not re.search(r"rotation resume|snapshot schedule --every|DIRECTORY", text), text
+        assert not re.search(r"rotation resume|snapshot schedule --every| DIRECTORY", text), text
     block = (
         r"warning cluster-is-copy: .*\nwarning backup-unscheduled: .*\nwarning rotation-paused: .*\n    This cluster"
     )

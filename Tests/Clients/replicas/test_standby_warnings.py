@@ -57,7 +57,8 @@ def test_every_node_of_the_standby_needs_the_public_name(regions: Regions, tmp_p
     add_name(away)
     wait_for_warnings(home, "", 0)
 
-    second = Node(tmp_path / "second", region=AWAY)
+    # With a name of its own, the node does not inherit the public one.
+    second = Node(tmp_path / "second", region=AWAY, options=["--tls-names", "second.example.org"])
     request.addfinalizer(second.kill)
     second.secret_access_key = away.secret_access_key
     [token] = admin_json(away, "cluster", "token", "create")
