@@ -11,10 +11,11 @@ from harness.disasters.ledger.health import (
     check_fence,
     check_fixes,
     check_green_regions,
+    check_kept,
+    check_newer_backup_named,
     check_notified,
     check_revert_reported,
     check_revert_resumed,
-    check_survivor,
 )
 from harness.disasters.ledger.history import LATE_SECONDS, History
 from harness.disasters.ledger.records import (
@@ -335,7 +336,9 @@ def test_survivor_lacks_only_what_it_neither_has_nor_has_replaced(history, fact,
     )
     lacking = history.lacking("recovered", shipped)
     assert lacking == ({fact: value} if survivor == "lags" else {})
-    assert any(check_survivor("recovered", lacking)) == (survivor == "lags")
+    assert any(check_kept("recovered", lacking, "its node")) == (survivor == "lags")
+    assert any(check_newer_backup_named("recovered", lacking, "not_newer", "recover")) == (survivor == "lags")
+    assert not any(check_newer_backup_named("recovered", lacking, "newer", "recover"))
 
 
 @pytest.mark.parametrize(("fact", "value", "_"), CHANGES)

@@ -87,9 +87,13 @@ _FAULTS_OF_0_12 = {
     "recover-drops-what-the-backup-has": [
         Symptom(Check.REVERT_NOT_REPORTED, "recover"),
         Symptom(Check.REVERT_LOSS_UNLISTED, "recover"),
+        Symptom(Check.NEWER_BACKUP_UNNAMED, "recover"),
     ],
     "recover-dismisses-living-majority": [Symptom(Check.MAJORITY_DISMISSED, "recover")],
-    "salvage-drops-what-the-backup-has": [Symptom(Check.REVERT_LOSS_UNLISTED, "salvage")],
+    "salvage-drops-what-the-backup-has": [
+        Symptom(Check.REVERT_LOSS_UNLISTED, "salvage"),
+        Symptom(Check.NEWER_BACKUP_UNNAMED, "salvage"),
+    ],
     "resumed-copy-ships-unreported": [Symptom(Check.RESUMED_COPY_NOT_REPORTED, "copy-resume")],
 }
 KNOWN_FAULTS = {"0.10.0": _FAULTS_OF_0_10, "0.11.0": _FAULTS_OF_0_11, "0.12.0": _FAULTS_OF_0_12}

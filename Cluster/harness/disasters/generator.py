@@ -114,7 +114,7 @@ class Generator:
                 *self._calls("former", draw.randint(1, 3)),
                 Step("delete-key", self._target("delete-key"), {"in": "former"}),
             ]
-        if step.name == "salvage" or draw.random() < 0.4:
+        if step.name == "salvage" or draw.random() < 0.4 or step["newer"] == "restore":
             return [*steps, *ending, Step("resume"), Step("return")]
         return steps + draw.sample([*ending, Step("return")], len(ending) + 1)
 
@@ -213,6 +213,8 @@ class Generator:
             return self._role()
         if (name, key) == ("resume-copy", "links"):
             return self._split_random.choice(("up", "down"))
+        if key == "newer":
+            return self._split_random.choice(("ignore", "ignore", "restore"))
         if key == "node" and 3 not in self.sizes:
             return ""
         if key == "node" and name in LONE_SURVIVORS_ENABLED:

@@ -23,7 +23,8 @@ def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interr
     command = ["operator", "resume", *options]
     with _learning_series(site):
         results = [site.operate(*command, "--dry-run")]
-        command.append("--accept-data-loss" if results[0].json.get("is_reverted") else "--yes")
+        needs_consent = results[0].json.get("is_reverted") or results[0].json.get("former_members")
+        command.append("--accept-data-loss" if needs_consent else "--yes")
         _prepare_rotations(world, site)
         if interrupt:
             # The command compares three times as often as its dry run.

@@ -227,7 +227,7 @@ class Site(NodeGroup[SiteNode]):
         self.imaged_recoveries: list[Recovery] = []
         # Its own changes that only the backup and other regions still have. None unless it awaits a revert's recovery.
         self.lost_by_revert: State | None = None
-        # The command that made it from one node of another cluster: "recover", "salvage", or none.
+        # The command that made it when other nodes were given up: "recover", "salvage", their plan's "restore", or none.
         self.origin = ""
         # The other nodes of that cluster, from their return until the operator stops them.
         self.returned: Site | None = None

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import shlex
 import shutil
 import time
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
 from ..images import freeze
-from .ledger.health import check_dismissal, check_fence, check_revert_reported, check_survivor
+from .ledger.health import check_dismissal, check_fence, check_kept, check_newer_backup_named, check_revert_reported
 from .ledger.records import VALUE, Changes, Check, Fact, State, Violation
 from .machines import FINDING_SECONDS
 from .restores import await_shipping, run_restore
@@ -27,24 +29,28 @@ def go_on_alone(world: World, step: Step) -> str:
     shipped = _shipped_changes(world, former)
     _give_up_others(world, former, survivor, step["others"])
     site = world.add_site(former.region, "recovered" if step.name == "recover" else "salvaged", at=[survivor.slot])
-    result = _recover(site, survivor) if step.name == "recover" else _salvage(site, survivor, step["log"])
-    world.coverage.command_ran(step.name, result.status)
+    command, result = _make_first_node(world, site, survivor, step)
     if result.status:
-        world.report([Violation(Check.COMMAND_REFUSED, step.name, result.summary)], site)
+        world.report([Violation(Check.COMMAND_REFUSED, command, result.summary)], site)
         raise CannotContinue(f"{survivor} of {former} cannot go on")
-    _take_over(world, site, former, step.name)
+    _take_over(world, site, former, command)
     # Other regions must not deliver to the cluster before it is read.
     with world.isolated(site):
         site.node.start()
         site.wait_until_serving()
         world.observe(site)
     lacking = world.history.lacking(site.name, world.history.current(former.name))
-    if is_complete:
-        world.report(check_survivor(site.name, lacking), site)
     site.lost_by_revert = world.history.lacking(site.name, shipped)
+    if command == "restore":
+        world.report(check_kept(site.name, site.lost_by_revert, "its backup"), site)
+    elif is_complete:
+        world.report(check_kept(site.name, lacking, "its node"), site)
+    if command != "restore" and site.region not in world.unmounted:
+        state = (result.json.get("backup") or {}).get("state")
+        world.report(check_newer_backup_named(site.name, site.lost_by_revert, state, command), site)
     _await_report(world, site)
     site.start_runner()
-    return f"{survivor} lacks {', '.join(map(str, lacking)) or 'nothing'}"
+    return f"after the {command}, {survivor} lacks {', '.join(map(str, lacking)) or 'nothing'}"
 
 
 def _choose_survivor(world: World, site: Site, step: Step) -> SiteNode:
@@ -94,19 +100,31 @@ def _give_up_others(world: World, site: Site, survivor: SiteNode, fate: str) -> 
             freeze(node) if fate == "frozen" else node.kill()
 
 
-def _recover(site: Site, survivor: SiteNode) -> Result:
-    survivor.data.rename(site.node.data)
-    plan = site.operate("cluster", "recover", "--dry-run", is_peer=True)
-    return plan if plan.status else site.operate("cluster", "recover", "--accept-data-loss", is_peer=True)
+def _make_first_node(world: World, site: Site, survivor: SiteNode, step: Step) -> tuple[str, Result]:
+    """Returns the command that has made the node, and its result. With `newer=restore`, that may be the plan's restore."""
+    command = step.name
+    if command == "recover":
+        survivor.data.rename(site.node.data)
+        result = site.operate("cluster", "recover", "--dry-run", is_peer=True)
+    else:
+        result = _salvage(site, survivor, step["log"])
+    advised = (result.json.get("backup") or {}).get("restore_command")
+    if advised and step["newer"] == "restore":
+        shutil.rmtree(site.node.data)
+        _, _, _, _, source, *options = shlex.split(advised)
+        command, result = "restore", run_restore(site, Path(source), options[:2])
+    elif command == "recover" and result.status == 0:
+        result = site.operate("cluster", "recover", "--accept-data-loss", is_peer=True)
+    if result.status == 0:
+        shutil.copy(site.seal_key, site.node.data / "seal.key")
+    world.coverage.command_ran(command, result.status)
+    return command, result
 
 
 def _salvage(site: Site, survivor: SiteNode, log: str) -> Result:
     if log == "lost":
         max(survivor.data.glob("log/*.wal")).unlink()
-    result = run_restore(site, survivor.data, ["--salvage"])
-    if result.status == 0:
-        shutil.copy(site.seal_key, site.node.data / "seal.key")
-    return result
+    return run_restore(site, survivor.data, ["--salvage"])
 
 
 def _take_over(world: World, site: Site, former: Site, command: str) -> None:
@@ -139,7 +157,7 @@ def _await_report(world: World, site: Site) -> None:
 
 
 def may_return(world: World) -> bool:
-    """Until it is resumed, a salvaged cluster is only a copy, and the others rightly remain their region's cluster."""
+    """Until it is resumed, a salvaged or restored cluster is only a copy, and the others rightly remain their region's cluster."""
     if world.former is None:
         return False
     site = world.in_region(world.former.region)

@@ -47,10 +47,17 @@ def check_revert_resumed(
             yield Violation(Check.REVERT_LOSS_UNLISTED, fact.item, f"{cluster} lacks {value} as {fact}", causes)
 
 
-def check_survivor(cluster: str, lacking: State) -> Iterator[Violation]:
-    """Judges a cluster that was made from a leader's sound files, which have every acknowledged call."""
+def check_newer_backup_named(cluster: str, lost: State, verdict: str | None, command: str) -> Iterator[Violation]:
+    """Takes the shipped changes that a survivor lacks, and what the command's plan says about the backup."""
+    if lost and verdict != "newer":
+        details = f"the plan of {cluster} calls it {verdict}, although it has {', '.join(map(str, lost))}"
+        yield Violation(Check.NEWER_BACKUP_UNNAMED, cluster, details, frozenset([command]))
+
+
+def check_kept(cluster: str, lacking: State, source: str) -> Iterator[Violation]:
+    """Judges a cluster that was made from a source that had these changes, such as a leader's sound files."""
     for fact, value in lacking.items():
-        yield Violation(Check.VALUE_DESTROYED, fact.item, f"{cluster} lacks {value} as {fact}, which its node had")
+        yield Violation(Check.VALUE_DESTROYED, fact.item, f"{cluster} lacks {value} as {fact}, which {source} had")
 
 
 def check_dismissal(cluster: str, last_logs: Collection[str], cause: str) -> Iterator[Violation]:

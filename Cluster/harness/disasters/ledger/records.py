@@ -141,6 +141,7 @@ class Check(Enum):
     NOT_NOTIFIED = "R28", "a lasting critical finding does not reach the receiver"
     REVERT_NOT_REPORTED = "R29", "a cluster is behind its backup, and has no critical finding"
     REVERT_LOSS_UNLISTED = "R29", "a cluster goes on without a change that a copy has, and no plan named it"
+    NEWER_BACKUP_UNNAMED = "R29", "the plan of a recovery does not say that the backup is newer"
     MAJORITY_DISMISSED = "R15", "a living majority exits on one node's word"
     RETURN_NOT_REPORTED = "R15", "former members return, and no critical finding names their rescue"
     RESUMED_COPY_NOT_REPORTED = "R18", "a resumed copy ships to the backup of a cluster that stays green"
