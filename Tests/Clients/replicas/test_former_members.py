@@ -7,17 +7,20 @@ from __future__ import annotations
 
 import json
 import re
+import shutil
 
 import pytest
 from botocore.exceptions import ClientError
 
 from harness.network import free_ports
 from support.copies import command_output, run
-from support.findings import findings_with_code, status, wait_for_finding, wait_for_no_finding
+from support.findings import findings_with_code, run_advice, status, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import Node
 from support.outdated_data import copy_secret, health, wait_for_health
 from support.release import previous_executable
+from support.snapshots import schedule, wait_until_shipped
 from support.standby import secret_value, wait_for_value
 from support.succession import (
     Scene,
@@ -92,7 +95,7 @@ def wait_for_text(node: Node, code: str, text: str) -> dict:
 
 
 def assert_refuses_clients(node: Node) -> None:
-    assert health(node) == 503
+    assert (health(node), metrics(node)["conclave_rotations_paused"]) == (503, 1)
     for call in (lambda: secret_value(node, "db"), lambda: put(node, "stale")):
         with pytest.raises(ClientError, match="superseded|no leader") as refused:
             call()
@@ -153,7 +156,7 @@ def test_frozen_majority_is_rescued_and_the_finding_stays_away(scene: Scene, is_
     wait_for_text(survivor, RETURNED, "Nodes 2, 3")
     wait_for_text(survivor, RETURNED, "It is superseded")
     rescue(second, survivor, scene)
-    assert "ClusterSuperseded" in command_output(second, "audit", "search", "--since", "1h")
+    assert "ClusterSuperseded" in run(second, "audit", "search", "--since", "1h").stdout
 
     for node in (survivor, second, third):
         node.kill()
@@ -284,6 +287,41 @@ def test_majority_serves_again_if_the_recovery_was_the_mistake(scene: Scene, is_
 
 
 @LONG
+@pytest.mark.parametrize("is_mistake", [False, True])
+def test_latest_backup_is_that_of_the_side_that_serves(scene: Scene, is_mistake: bool) -> None:
+    backups = scene.directory / "backups"
+    backups.mkdir()
+    survivor, second, third = three_nodes(scene)
+    for node in (survivor, second, third):
+        node.kill()
+        node.options += ["--snapshot-directory", str(backups)]
+        node.start(same_port=True)
+    schedule(survivor, "--every", "6h")
+    wait_until_shipped(survivor)
+    lose_and_recover(survivor, second, third)
+    wait_until_shipped(survivor)
+    for node in (second, third):
+        restart(node)
+    wait_for_text(survivor, RETURNED, "It is superseded")
+    wait_for_text(second, SUPERSEDED, "stale reads")
+    serving = second if is_mistake else survivor
+    if is_mistake:
+        survivor.kill()
+    command_output(serving, "operator", "resume", "--accept-data-loss")
+    if is_mistake:
+        run_advice(wait_for_finding(second, "backup-foreign-writer", seen_by=[second, third]))
+    put(serving, "latest")
+    wait_until_shipped(serving)
+
+    copy = scene.add_node(serving.region)
+    key = serving.data / "seal.key"
+    options = ("--at", "latest", "--seal-key-file", key, "--peer-listen", copy.peer_address)
+    command_output(copy, "operator", "snapshot", "restore", backups, *options)
+    shutil.copy(key, copy.data)
+    assert secret_value(copy.start(), "db") == "latest"
+
+
+@LONG
 def test_recovered_cluster_that_a_region_refuses_supersedes_nobody(scene: Scene) -> None:
     survivor, second, third = three_nodes(scene, is_paired=True)
     wait_for(lambda: third.peer_address in command_output(scene.away, "region", "list"), 30, "the addresses", every=1)
@@ -306,7 +344,36 @@ def test_recovered_cluster_that_a_region_refuses_supersedes_nobody(scene: Scene)
 
 
 @LONG
-def test_restored_copy_of_a_recovered_cluster_calls_nobody(scene: Scene) -> None:
+def test_survivor_that_the_majority_has_removed_fences_nobody_but_reports_it(scene: Scene) -> None:
+    survivor, second, third = three_nodes(scene)
+    survivor.kill()
+    write_late(second)
+    command_output(second, "cluster", "remove", "--node", "1")
+    for node in (second, third):
+        node.kill()
+    recover(survivor)
+    for node in (second, third):
+        restart(node)
+    wait_for_text(survivor, RETURNED, "SERVES CLIENTS")
+    put(second, "still serves")
+
+
+@LONG
+def test_rehearsal_on_a_clone_of_one_node_supersedes_nobody(scene: Scene) -> None:
+    cloned, second, third = three_nodes(scene)
+    for node in (cloned, second, third):
+        node.kill()
+    clone = scene.add_node(cloned.region)
+    shutil.copytree(cloned.data, clone.data, ignore=shutil.ignore_patterns("*.sock"))
+    recover(clone)
+    for node in (second, third):
+        restart(node)
+    wait_for_text(clone, RETURNED, "SERVES CLIENTS")
+    put(second, "still serves")
+
+
+@LONG
+def test_restored_copy_of_a_recovered_cluster_has_no_former_members(scene: Scene) -> None:
     survivor, second, third = three_nodes(scene)
     lose_and_recover(survivor, second, third)
     restart(second)

@@ -5,6 +5,7 @@ internal import Logging
 internal import NIOCore
 internal import PeerLinks
 internal import Raft
+internal import RecoveryRules
 internal import State
 
 /// What a ``PeerDesk`` knows of the recoveries that have split its cluster (regions.md R34).
@@ -16,6 +17,8 @@ struct RecoveryState {
     var dismissal = DismissalState()
     /// The reports of former members that the log lacks.
     var reports: [NodeID: ReturnedMember] = [:]
+    /// When each former member last dialled this node.
+    var dialledAt: [NodeID: NIODeadline] = [:]
     var isProposing = false
     var isCalling = false
 
@@ -46,11 +49,14 @@ extension PeerDesk {
     /// Returns the note with which to refuse a caller from the other side of a recovery; nil for any other caller.
     func refusalNote(for peer: NodeID, _ certificate: Certificate, note bytes: [UInt8]) -> [UInt8]? {
         let note = RecoveryNote(received: bytes)
-        guard let notice = note?.notice else { return notice(forCaller: peer, certificate, note)?.encoded }
+        guard let note, note.isCall else { return notice(forCaller: peer, certificate, note)?.encoded }
         // The caller gains nothing by this, since a member could send any log entry.
-        guard standing(of: peer, certificate) == .member else { return nil }
-        receive(notice)
-        return recoveryNote.encoded
+        if let notice = note.notice, standing(of: peer, certificate) == .member { receive(notice) }
+        var answer = recoveryNote
+        if recovery.file.dismissal == nil, node.passesBarrier {
+            answer.condition = recovery.timeline.role == .superseded ? .superseded : .serving
+        }
+        return answer.encoded
     }
 
     /// Called with each beat.

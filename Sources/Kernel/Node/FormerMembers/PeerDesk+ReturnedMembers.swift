@@ -24,6 +24,7 @@ extension PeerDesk {
     /// - Returns: Its notice; nil if the caller is no former member.
     func notice(forCaller peer: NodeID, _ certificate: Certificate, _ note: RecoveryNote?) -> RecoveryNote? {
         guard let made = recovery(thatGaveUp: peer, certificate, timelines: note?.timelines ?? []) else { return nil }
+        recovery.dialledAt[peer] = .now()
         noteReport(note, of: peer, made)
         return notice(of: made)
     }
@@ -72,25 +73,37 @@ extension PeerDesk {
         }
     }
 
-    /// Former members dial only the survivor. Once that has been removed too, the leader calls them every few seconds.
+    /// Asks the former members for their condition every few seconds, since they may not dial this cluster: the survivor
+    /// may have moved, or either side may have removed it.
     func callFormerMembers() {
         let active = nodes.filter { $0.state == .active }
         guard node.board.facts.role == .leader, !recovery.isCalling, let made = recoveries.last,
-            !active.contains(where: { $0.id == made.survivor }), node.clock.now < made.time.adding(days: Self.callDays)
+            recovery.timeline.role != .superseded, node.clock.now < made.time.adding(days: Self.callDays)
         else { return }
+        // Only the node at the survivor's old address gives notice while the survivor is a member, so that a rehearsal
+        // on a clone of it supersedes nobody.
+        var call = active.contains { $0.id == made.survivor } ? RecoveryNote() : notice(of: made)
+        call.isCall = true
         let called = nodes.filter { record in
-            made.gaveUp(record) && !active.contains { $0.peerAddress == record.peerAddress }
+            made.gaveUp(record) && !isDialling(record.id) && !active.contains { $0.peerAddress == record.peerAddress }
         }
         var quietLogger = logger
         quietLogger.logLevel = .error
         recovery.isCalling = true
         node.eventLoop.makeFutureWithTask {
-            [note = notice(of: made).encoded, identity = shownIdentity, version = configuration.version, quietLogger] in
+            [note = call.encoded, identity = shownIdentity, version = configuration.version, quietLogger] in
             try await PeerProbe.exchange(note, with: called, identity: identity, version: version, logger: quietLogger)
         }.assumeIsolated().whenComplete { [self] result in
             recovery.isCalling = false
             // Error ignored: the next round calls again.
-            for (peer, note) in (try? result.get()) ?? [:] { noteReport(RecoveryNote(received: note), of: peer, made) }
+            for (peer, note) in (try? result.get()) ?? [:] where !isDialling(peer) {
+                noteReport(RecoveryNote(received: note), of: peer, made)
+            }
         }
+    }
+
+    /// The hellos of such a node are newer than its answer to a call.
+    private func isDialling(_ peer: NodeID) -> Bool {
+        recovery.dialledAt[peer].map { .now() - $0 < .seconds(5) } == true
     }
 }

@@ -4,7 +4,7 @@ internal import State
 
 /// What a node adds to its hello or refusal, so that the two sides of a `cluster recover` learn of each other:
 ///
-///     timelines | condition (1; 0 for none) | optional notice: recovery, flag
+///     timelines | condition (1; 0 for none) | optional notice: recovery, flag | is call (1)
 ///
 /// Later releases may append fields.
 struct RecoveryNote: Equatable {
@@ -19,9 +19,11 @@ struct RecoveryNote: Equatable {
 
     /// The sender's nearest ancestors, and last its own timeline. Empty until a node that joins has caught up.
     var timelines: [TimelineID] = []
-    /// Nil unless the sender knows that it was given up, and has something to rescue.
+    /// Nil unless the sender was given up or called, and has something to rescue.
     var condition: FormerMemberCondition?
     var notice: Notice?
+    /// Whether the sender is a recovered cluster that wants no link, only the receiver's note.
+    var isCall = false
 }
 
 extension RecoveryNote: ByteCodable {
@@ -36,6 +38,7 @@ extension RecoveryNote: ByteCodable {
         let number = try reader.number(UInt8.self)
         condition = number == 0 ? nil : FormerMemberCondition(rawValue: number) ?? .unknown
         notice = try reader.read()
+        isCall = try reader.flag()
         reader.skipRest()
     }
 
@@ -43,6 +46,7 @@ extension RecoveryNote: ByteCodable {
         bytes.write(list: timelines)
         bytes.write(condition?.rawValue ?? 0)
         bytes.write(notice)
+        bytes.write(isCall)
     }
 }
 

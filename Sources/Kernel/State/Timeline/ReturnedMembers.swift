@@ -65,10 +65,12 @@ package struct ReturnedMembers: Equatable, Sendable {
                 "Start the other old nodes. If they are lost, stop \(node), run 'conclave cluster recover "
                     + "--accept-data-loss' on it, and start it: it stays superseded. "
             }
-        return preparation + "On \(node), list the writes with 'conclave audit export | grep readOnly.:false'; "
-            + "'conclave status' there gives the time of the first one that is missing here. Copy what this cluster "
-            + "lacks, with 'conclave secret copy' or from a snapshot, and repeat each revocation here. Save a snapshot "
-            + "of the old cluster, and stop it."
+        let time =
+            mostUrgentCondition == .serving
+            ? "" : "; 'conclave status' there gives the time of the first one that is missing here"
+        return preparation + "On \(node), list the writes with 'conclave audit export | grep readOnly.:false'\(time). "
+            + "Copy what this cluster lacks, with 'conclave secret copy' or from a snapshot, and repeat each revocation "
+            + "here. Save a snapshot of the old cluster, and stop it."
     }
 
     private func has(_ condition: FormerMemberCondition) -> Bool { members.contains { $0.condition == condition } }
