@@ -34,7 +34,8 @@ extension KernelAuditAction: DocumentedAuditAction {
         case .nodeKeyChanged: "A node's own keys changed."
         case .clusterRestored: "The cluster was restored from a backup."
         case .clusterRecovered: "The cluster was recovered from one node."
-        case .clusterReverted: "The cluster has found that it started from older disks, or is a clone."
+        case .clusterReverted:
+            "The cluster has found that it started from older disks or a lagging node, or is a clone."
         case .successionDeclared: "An operator made this cluster the successor of its original."
         case .successionRefused: "A paired region refused this cluster as a successor, so it is a copy again."
         case .clusterSuperseded: "A paired region or a recovered cluster reported this cluster's successor, so it refuses clients."

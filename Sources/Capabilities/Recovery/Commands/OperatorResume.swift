@@ -64,7 +64,7 @@ struct OperatorResume: AsyncParsableCommand {
         let plan = try send(confirming: nil)
         if once, plan.isReverted == true {
             throw CommandFailure(
-                "this cluster has started from older disks, which needs a person's decision; "
+                "this cluster has started from older disks or a lagging node, which needs a person's decision; "
                     + "run 'conclave operator resume' without --once")
         }
         if once, let region = plan.rejectedBy {

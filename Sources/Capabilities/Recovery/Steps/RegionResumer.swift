@@ -82,8 +82,8 @@ package struct RegionResumer: Sendable {
     func requireAcceptedRevert() throws {
         guard try localCluster.store.revert()?.isAccepted == false else { return }
         throw CommandFailure(
-            "nothing was changed, because this cluster has started from older disks; run 'conclave operator resume', "
-                + "which lists what it lacks")
+            "nothing was changed, because this cluster has started from older disks or a lagging node; run "
+                + "'conclave operator resume', which lists what it lacks")
     }
 
     /// Records the operator's word that the original is gone. Resumes nothing.

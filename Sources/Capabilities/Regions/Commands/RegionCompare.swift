@@ -128,7 +128,8 @@ extension RegionHandler {
             throw failure("no region '\(region)' is paired; 'conclave region list' shows those that are")
         }
         guard !record.isPaused else { throw failure("region \(region) is paused; 'conclave status' shows what to do") }
-        let revertFailure = failure("this cluster has started from older disks; 'conclave status' shows what to do")
+        let revertFailure = failure(
+            "this cluster has started from older disks or a lagging node; 'conclave status' shows what to do")
         let plan = acceptedPlan.flatMap { Digest(hex: $0.utf8.span.bytes) }
         switch try await localCluster.compare(with: region, for: isDryRun ? .dryRun : .verification, acceptedPlan: plan)
         {

@@ -126,8 +126,9 @@ package enum ClusterFindingCode: String, FindingCode {
             FindingEntry(
                 .critical, fixTouches: .thisCluster, concernsStandby: true,
                 meaning: """
-                    The cluster has [started from older disks](docs/run/succession.md#reverted-or-cloned-machines), \
-                    and lacks changes that its backup or a region has. Or it is a clone of a running cluster.
+                    The cluster has [started from older disks](docs/run/succession.md#reverted-or-cloned-machines) \
+                    or [a recovered node](docs/reference/recovery.md#after-a-recovery-or-a-salvage), and lacks changes \
+                    that its backup or a region has. Or it is a clone of a running cluster.
                     """,
                 fix: "Stop a clone. Otherwise run `conclave operator resume`.")
         case .clusterSuperseded:
