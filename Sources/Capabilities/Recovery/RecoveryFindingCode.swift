@@ -10,7 +10,7 @@ enum RecoveryFindingCode: String, FindingCode {
         switch self {
         case .recoveryUnchecked:
             FindingEntry(
-                .warning, fixTouches: .thisCluster, concernsStandby: false,
+                .warning, fixTouches: .production, concernsStandby: false,
                 meaning: """
                     Since `conclave cluster recover` or a salvage, the backup or a region has \
                     [not been compared](docs/reference/recovery.md#after-a-recovery-or-a-salvage). It may have values \
