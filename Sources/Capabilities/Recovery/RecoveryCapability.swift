@@ -33,8 +33,12 @@ package struct RecoveryCapability<Main: Program>: SimpleCapability {
 
     private let node: NodeContext
     private let runningCheck = CheckReference()
+    private let pendingTask: Task<Void, Never>
 
-    package init(on node: NodeContext) { self.node = node }
+    package init(on node: NodeContext) {
+        self.node = node
+        pendingTask = Task { await PendingRecovery(directory: node.directory).store(on: node) }
+    }
 
     private func backup() throws -> BackupWitness { try node.capability(BackupsCapability<Main>.self).witness }
 
@@ -59,5 +63,5 @@ package struct RecoveryCapability<Main: Program>: SimpleCapability {
 
     package func addMetrics(to page: inout MetricsPage) {}
     package func findings() async throws -> [Finding] { try runningCheck.value.withLock { $0 }?.findings() ?? [] }
-    package func close() async {}
+    package func close() async { pendingTask.cancel() }
 }

@@ -1,8 +1,8 @@
 /// All that decides how a cluster goes on from a state that may be older than one it has had (regions.md R29, R35).
 ///
 /// A restore, a revert, a clone, a salvage and `conclave cluster recover` each gather what the three witnesses are known
-/// to have, and carry out ``nextStep``. More evidence never allows more, so a caller that has heard one witness may
-/// leave out the others.
+/// to have, and carry out ``nextStep``. Further evidence can only make the step stricter, so a caller that has heard
+/// one witness may leave out the others.
 package struct RecoveryFacts: Equatable, Sendable {
     /// How the cluster has come to its state.
     package enum Cause: CaseIterable, Sendable {

@@ -235,10 +235,32 @@ def test_a_survivor_of_the_last_release_is_compared_after_its_upgrade(scene):
 
 
 @LONG
-def test_a_salvage_behind_its_backup_becomes_reverted(start):
-    backup = start()
+def test_later_files_that_cannot_be_compared_end_the_all_clear(scene):
+    scene = scene()
+    back_up(scene.leader)
+    contents(scene.survivor)
+    shared = scene.backup.files("log")
+    scene.let_survivor_lag()
+    scene.kill_all()
+    last = scene.backup.files("log")[-1]
+    hidden = [shutil.move(file, scene.place.parent) for file in scene.backup.files("log") if file not in shared]
+    assert "nothing that this node lacks" in scene.recover("--accept-data-loss")
+    node = scene.survivor.start(same_port=True)
+    wait_until_green(node)
+    last.write_bytes(bytes((scene.place.parent / last.name).stat().st_size))
+    wait_for_finding(node, UNCHECKED, "backup")
+    for file in hidden:
+        shutil.copy(file, last.parent)
+    wait_for_finding(node, REVERTED)
+
+
+@LONG
+@pytest.mark.parametrize("is_last_release", [False, True])
+def test_a_salvage_behind_its_backup_becomes_reverted(start, is_last_release):
+    backup = start(binary=previous_executable("--last") if is_last_release else None)
     lose(backup.original)
-    node, output = salvage(backup, backup.original.data)
+    flags = ["--snapshot-directory", backup.place] if is_last_release else []
+    node, output = salvage(backup, backup.original.data, *flags)
     assert "is newer than this node" in output and "--at latest" in output
     wait_for_finding(node.start(), REVERTED)
     assert names(newer_backup(node)["lost"]) == {"lost"}

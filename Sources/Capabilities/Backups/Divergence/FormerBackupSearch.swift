@@ -37,17 +37,24 @@ struct FormerBackupSearch: Sendable {
     }
 
     func run() async -> FormerBackupVerdict {
-        do { return try await search(try history.settings.requireStore()) } catch { return .uncompared("\(error)") }
+        let reader: any BackupReader
+        do {
+            reader = try history.settings.requireStore()
+            let timeout = CommandFailure("'\(reader.address)' does not answer")
+            let listed = try await withDeadline(.now + Self.listingTimeout, orThrow: timeout) { [reader] in
+                try await BackupCatalog(snapshotsIn: reader, cluster: cluster)
+            }
+            if let until = former.comparedUntil, try await !hasFiles(after: until, in: listed) {
+                return .notNewer(until: until)
+            }
+        } catch {
+            // A store that fails after its comparison has the findings of any failing backup.
+            return former.comparedUntil.map { .notNewer(until: $0) } ?? .uncompared("\(error)")
+        }
+        do { return try await compare(with: reader) } catch { return .uncompared("\(error)") }
     }
 
-    private func search(_ reader: any BackupReader) async throws -> FormerBackupVerdict {
-        let timeout = CommandFailure("'\(reader.address)' does not answer")
-        let listed = try await withDeadline(.now + Self.listingTimeout, orThrow: timeout) {
-            try await BackupCatalog(snapshotsIn: reader, cluster: cluster)
-        }
-        if let until = former.comparedUntil, try await !hasFiles(after: until, in: listed) {
-            return .notNewer(until: until)
-        }
+    private func compare(with reader: any BackupReader) async throws -> FormerBackupVerdict {
         let lostHistory = LostHistory(history)
         let catalog = try await lostHistory.listCatalog()
         let candidates = try formerSeries(in: catalog).sorted { catalog.end(of: $0) > catalog.end(of: $1) }
@@ -67,7 +74,9 @@ struct FormerBackupSearch: Sendable {
             if !report.lost.isEmpty { return .newer(backup, report) }
             problem = report.problem ?? problem
         }
-        return problem.map { .uncompared($0) } ?? .notNewer(until: candidates.first.map(catalog.end) ?? recoveredAt)
+        // Without a series, any file that appears later is new.
+        let end = candidates.first.map(catalog.end) ?? Timestamp(millisecondsSince1970: 0)
+        return problem.map { .uncompared($0) } ?? .notNewer(until: end)
     }
 
     /// The series that the former history has written, or another survivor that was recovered before this one.

@@ -87,7 +87,7 @@ package struct ResumePlan: Codable, Sendable {
     var condition: String {
         var clauses: [String] = []
         if resumesCluster, isRecovered != true { clauses.append("the original is gone for good") }
-        if isRecovered == true { clauses.append("this cluster shall go on without what the plan does not take") }
+        if isRecovered == true { clauses.append("you accept the losses that the plan lists") }
         if formerMembers != nil { clauses.append("the former members' writes and revocations are repeated here") }
         if givesUpBackup == true { clauses.append("the backup is lost for good") }
         if clockJump != nil { clauses.append("the clocks are right") }

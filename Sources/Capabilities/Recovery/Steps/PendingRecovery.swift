@@ -4,6 +4,7 @@ internal import Crypto
 internal import Files
 internal import Glibc
 internal import Keyring
+internal import Node
 internal import Operator
 internal import State
 
@@ -25,5 +26,14 @@ struct PendingRecovery: Sendable {
         }
     }
 
-    func remove() { unlink(directory.pendingRecoveryFile) }
+    /// Waits for the upgrade, and moves the record into the log. Another node may lead by then.
+    func store(on node: NodeContext) async {
+        await PeriodicTask("store the record of a recovery", node.store, node.logger).run {
+            guard let record = try load() else { return nil }
+            guard try node.store.level() >= .v0_13 else { return .seconds(1) }
+            try await node.member.stateHandle.proposeAndWait(.recovery(.begin(record))).throwIfRefused()
+            try DurableFile.remove(directory.pendingRecoveryFile)
+            return nil
+        }
+    }
 }

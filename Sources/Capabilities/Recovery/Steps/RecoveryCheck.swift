@@ -31,16 +31,15 @@ final class RecoveryCheck: LeaderTask {
 
     func run(with state: StateHandle) async {
         defer { verdict.withLock { $0 = nil } }
+        var isFirstRound = true
         await PeriodicTask("compare the recovered cluster with its backup", state, logger).run {
-            if let record = try pending.load() {
-                guard try store.level() >= .v0_13 else { return Self.retryDelay }
-                try await state.proposeAndWait(.recovery(.begin(record))).throwIfRefused()
-                pending.remove()
+            if isFirstRound { try await state.catchUpUnlessStalled() }
+            isFirstRound = false
+            guard let record = try store.recoveryRecord() else {
+                // The survivor stores its record once the upgrade has finished.
+                return try store.level() < .v0_13 || pending.load() != nil ? Self.retryDelay : watchInterval
             }
-            try await state.catchUpUnlessStalled()
-            guard let record = try store.recoveryRecord(), let former = record.backup,
-                record.isWatched(at: state.now)
-            else { return nil }
+            guard let former = record.backup, record.isWatched(at: state.now) else { return nil }
             let began = ContinuousClock.now
             let result = await backup.compare(with: former, recoveredAt: record.recoveredAt)
             try Task.checkCancellation()
@@ -63,6 +62,8 @@ final class RecoveryCheck: LeaderTask {
             try await state.proposeAndWait(.recovery(.recordLoss(.backup(newer)))).throwIfRefused()
         case (.proceed, .notNewer(let time)) where time != record.backup?.comparedUntil:
             try await state.proposeAndWait(.recovery(.recordComparison(until: time))).throwIfRefused()
+        case (.warn, _) where !record.isBackupUncompared:
+            try await state.proposeAndWait(.recovery(.reopenComparison)).throwIfRefused()
         default: break
         }
     }

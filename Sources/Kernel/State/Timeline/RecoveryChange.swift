@@ -10,6 +10,8 @@ package enum RecoveryChange: Equatable, Sendable {
     case recordLoss(RevertRecord.Evidence)
     /// Records the operator's word that the former backup is lost.
     case giveUpBackup
+    /// The former backup has later files, which could not be compared.
+    case reopenComparison
 }
 
 extension RecoveryChange: ByteCodable {
@@ -19,6 +21,7 @@ extension RecoveryChange: ByteCodable {
         case 2: self = .recordComparison(until: try reader.read())
         case 3: self = .recordLoss(try reader.read())
         case 4: self = .giveUpBackup
+        case 5: self = .reopenComparison
         default: throw .unknownValue
         }
     }
@@ -29,6 +32,7 @@ extension RecoveryChange: ByteCodable {
         case .recordComparison(let time): bytes += [2] + time.encoded
         case .recordLoss(let evidence): bytes += [3] + evidence.encoded
         case .giveUpBackup: bytes += [4]
+        case .reopenComparison: bytes += [5]
         }
     }
 }
@@ -50,6 +54,7 @@ extension Transition {
             record.hasFoundLoss = true
             if case .backup = evidence { record.backup = nil }
         case .giveUpBackup: record.backup = nil
+        case .reopenComparison: record.backup?.comparedUntil = nil
         }
         try put(record, in: &txn)
     }

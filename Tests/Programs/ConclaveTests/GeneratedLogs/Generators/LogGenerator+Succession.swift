@@ -42,6 +42,7 @@ extension LogGenerator {
             backup: .init(fork: fork, seriesStart: maybe(now), lastSnapshotAt: maybe(now)))
         try propose(70, .recovery(.begin(record)))
         try propose(50, .recovery(.recordComparison(until: now)))
+        try propose(50, .recovery(.reopenComparison))
         try propose(30, .recovery(.recordLoss(evidence)))
         try propose(50, .recovery(.giveUpBackup))
     }
