@@ -359,6 +359,27 @@ def test_survivor_that_the_majority_has_removed_fences_nobody_but_reports_it(sce
 
 
 @LONG
+def test_node_that_missed_a_removal_does_not_follow_the_removed_node(scene: Scene) -> None:
+    removed, lagging, third = three_nodes(scene)
+    others = [third, join(scene, third), join(scene, third)]
+    removed.kill()
+    write_late(lagging)
+    lagging.kill()
+    command_output(third, "cluster", "remove", "--node", "1")
+    for node in others:
+        node.kill()
+    recover(removed)
+    lagging.start(same_port=True, wait=False)
+    wait_for(lambda: "a recovery gave this node up" in lagging.log.read_text(), 30, "the notice")
+    for node in others:
+        node.start(same_port=True, wait=False)
+    wait_for(lambda: "notice of a recovery is ignored" in lagging.log.read_text(), 30, "the notice to be dropped")
+    lagging.wait_until_serving()
+    put(lagging, "still serves")
+    assert findings_with_code(third, SUPERSEDED) == []
+
+
+@LONG
 def test_rehearsal_on_a_clone_of_one_node_supersedes_nobody(scene: Scene) -> None:
     cloned, second, third = three_nodes(scene)
     for node in (cloned, second, third):

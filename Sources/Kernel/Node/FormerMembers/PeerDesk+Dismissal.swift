@@ -21,6 +21,7 @@ struct DismissalState {
     /// The latest comparison with the survivor's log, and this node's last entry at that time.
     var comparison: (last: EntryID, changes: OwnChanges)?
     var isComparing = false
+    var isConfirming = false
 }
 
 /// A node that a recovery gave up: gathers the `FormerMemberFacts`, and carries out their step.
@@ -32,7 +33,7 @@ extension PeerDesk {
 
     /// Handles the refusal of a peer that this node has dialled, and knows as a member.
     func refused(by peer: NodeID, _ end: LinkEnd, note: [UInt8]) {
-        if end == .givenUp, let notice = RecoveryNote(received: note)?.notice { return receive(notice) }
+        if end == .givenUp, let notice = RecoveryNote(received: note)?.notice { return receive(notice, from: peer) }
         guard end == .removed else { return }
         if peer == recovery.file.dismissal?.notice.recovery.survivor {
             return store.recoveryContact.update { $0.claimedAt = .now }
@@ -41,7 +42,8 @@ extension PeerDesk {
         followRemoval()
     }
 
-    func receive(_ notice: RecoveryNote.Notice) {
+    func receive(_ notice: RecoveryNote.Notice, from peer: NodeID) {
+        guard !nodes.contains(where: { $0.id == peer && $0.state != .active }) else { return }
         // A node that knows of the removals is on the recovered side. A survivor that is still linked was cloned.
         guard !nodes.contains(where: notice.recovery.gaveUp),
             transport.statistics()[notice.recovery.survivor]?.isUp != true
@@ -51,7 +53,7 @@ extension PeerDesk {
             updateRecoveryFile { $0.dismissal?.notice = notice }
         } else {
             guard replacesStoredNotice(notice) else { return }
-            updateRecoveryFile { $0.dismissal = .init(notice: notice) }
+            updateRecoveryFile { $0.dismissal = .init(notice: notice, informant: peer) }
             (recovery.dismissal.heardAt, recovery.dismissal.comparison) = (nil, nil)
         }
         if recovery.dismissal.heardAt == nil {
@@ -75,7 +77,7 @@ extension PeerDesk {
     private var dismissalFacts: FormerMemberFacts? {
         guard let stored = recovery.file.dismissal else { return nil }
         let hasFollowed = stored.isOverruled || recovery.row.steppedDownFor.contains(stored.notice.recovery.time)
-        let hasMajority = node.passesBarrier || stored.hasMajority && stored.notice.claimsPlace && !hasFollowed
+        let hasMajority = stored.notice.claimsPlace && !hasFollowed ? stored.hasMajority : node.passesBarrier
         let comparison = recovery.dismissal.comparison
         return FormerMemberFacts(
             notice: stored.notice.claimsPlace ? .givenUp : .givenUpByInactiveCluster,
@@ -86,11 +88,11 @@ extension PeerDesk {
                 && recovery.dismissal.heardAt.map { .now() - $0 >= Self.dismissalWait } == true)
     }
 
-    /// A node without a majority reports only once it has compared its log.
+    /// A node reports that it is alone only once it has compared its log, and not while it confirms a majority.
     var conditionToReport: FormerMemberCondition? {
         let condition = dismissalFacts?.condition
         let isCompared = recovery.dismissal.comparison != nil || recovery.file.dismissal?.firstOwnChangeAt != nil
-        return condition == .alone && !isCompared ? nil : condition
+        return condition == .alone && (!isCompared || node.passesBarrier) ? nil : condition
     }
 
     func followDismissal() {
@@ -109,14 +111,35 @@ extension PeerDesk {
         if stored.isOverruled { store.recoveryContact.update { $0.isOverruleRequested = false } }
         if facts.progress != .overruled { compareLog(with: stored) }
         switch step {
-        case .carryOn, .wait: break
-        case .stepDown:
-            updateRecoveryFile { $0.dismissal?.hasMajority = true }
-            proposeIfPossible(.stepDown(recoveredAt: stored.notice.recovery.time))
+        case .carryOn: break
+        case .wait: confirmMajority(for: stored)
+        case .stepDown: proposeIfPossible(.stepDown(recoveredAt: stored.notice.recovery.time))
         case .exit:
             ended(
                 "node \(node.id) was removed from the cluster by a recovery, whose survivor, node \(survivor), had all "
                     + "its changes; to come back, join again with an empty data directory")
+        }
+    }
+
+    /// Catches up first, since a node that lags may have been told by one that was removed meanwhile, and then stolen.
+    private func confirmMajority(for stored: RecoveryFile.Dismissal) {
+        guard node.passesBarrier, !recovery.dismissal.isConfirming else { return }
+        recovery.dismissal.isConfirming = true
+        node.eventLoop.makeFutureWithTask { [node, store] in
+            try await node.handle.catchUp()
+            return try store.node(stored.informant)?.state ?? .active == .active
+        }.assumeIsolated().whenComplete { [self] result in
+            recovery.dismissal.isConfirming = false
+            // Error ignored: the next beat tries again.
+            guard let isTrusted = try? result.get(), recovery.file.dismissal?.informant == stored.informant else {
+                return
+            }
+            if isTrusted { return updateRecoveryFile { $0.dismissal?.hasMajority = true } }
+            logger.warning(
+                "a removed node's notice of a recovery is ignored", metadata: ["node": "\(stored.informant)"])
+            updateRecoveryFile { $0.dismissal = nil }
+            store.recoveryContact.update { ($0.survivor, $0.claimedAt) = (nil, nil) }
+            store.servingCache.isFenced = false
         }
     }
 
@@ -167,7 +190,7 @@ extension PeerDesk {
             let unknown = MajorityRecovery(
                 time: time, survivor: removal.peer, timeline: recovery.timeline.id,
                 lastEntry: EntryID(term: .zero, index: .zero), commit: .zero)
-            receive(.init(recovery: unknown, claimsPlace: true))
+            receive(.init(recovery: unknown, claimsPlace: true), from: removal.peer)
         case .exit:
             ended(
                 "node \(node.id) was removed from the cluster, as node \(removal.peer) says; if that was by 'conclave "

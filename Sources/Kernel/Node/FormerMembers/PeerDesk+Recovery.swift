@@ -51,7 +51,7 @@ extension PeerDesk {
         let note = RecoveryNote(received: bytes)
         guard let note, note.isCall else { return notice(forCaller: peer, certificate, note)?.encoded }
         // The caller gains nothing by this, since a member could send any log entry.
-        if let notice = note.notice, standing(of: peer, certificate) == .member { receive(notice) }
+        if let notice = note.notice, standing(of: peer, certificate) == .member { receive(notice, from: peer) }
         var answer = recoveryNote
         if recovery.file.dismissal == nil, node.passesBarrier {
             answer.condition = recovery.timeline.role == .superseded ? .superseded : .serving

@@ -11,7 +11,9 @@ package struct RecoveryFile: Equatable, Sendable {
     /// The notice that this node has received, and what has become of it.
     struct Dismissal: Equatable {
         var notice: RecoveryNote.Notice
-        /// Whether this node has had a majority while the recovered cluster claimed its place.
+        /// The peer that gave the notice.
+        var informant: NodeID
+        /// Whether this node has caught up with a majority since, which had not removed the informant.
         var hasMajority = false
         /// Whether the operator has resumed the cluster on this node since.
         var isOverruled = false
@@ -79,12 +81,14 @@ extension RecoveryFile: ByteCodable {
 extension RecoveryFile.Dismissal: ByteCodable {
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         self.init(
-            notice: try reader.read(), hasMajority: try reader.flag(), isOverruled: try reader.flag(),
+            notice: try reader.read(), informant: NodeID(try reader.number()), hasMajority: try reader.flag(),
+            isOverruled: try reader.flag(),
             firstOwnChangeAt: try reader.read())
     }
 
     func write(to bytes: inout [UInt8]) {
         bytes.write(notice)
+        bytes.write(informant.raw)
         bytes.write(hasMajority)
         bytes.write(isOverruled)
         bytes.write(firstOwnChangeAt)

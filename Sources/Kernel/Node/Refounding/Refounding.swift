@@ -92,6 +92,8 @@ package struct Refounding: Sendable {
         let recovery = MajorityRecovery(
             time: time, survivor: settings.id, timeline: try store.timeline().id, lastEntry: survey.last, commit: survey.commit)
         file.recoveries = (file.recoveries + [recovery]).suffix(FormerMembersRow.countMax)
+        // A node that another recovery gave up is its own majority from now on, and so becomes superseded.
+        file.dismissal?.hasMajority = true
         try file.write(for: settings)
         try write(
             to: opened.take(), behind: survey.last, term: opened.state.hardState.term.next,

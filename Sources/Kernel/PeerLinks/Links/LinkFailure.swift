@@ -36,9 +36,8 @@ enum LinkFailure: Sendable {
         case .noIdentity: "certificate without node identity"
         case .wrongCluster: "certificate of another cluster"
         case .wrongIdentity: "hello contradicts certificate"
-        case .notAllowed: "node not allowed"
+        case .notAllowed, .givenUp: "node not allowed"
         case .removed: "node was removed"
-        case .givenUp: "node is on the other side of a recovery"
         case .noCommonVersion: "no common protocol version"
         case .handshakeTimedOut: "handshake timed out"
         case .crowdedOut: "too many unauthenticated connections"
@@ -71,8 +70,9 @@ enum LinkFailure: Sendable {
     var detail: String? {
         switch self {
         case .noIdentity, .wrongCluster, .wrongIdentity, .notAllowed, .removed, .noCommonVersion, .handshakeTimedOut, .crowdedOut, .closed,
-            .answersPileUp, .givenUp:
+            .answersPileUp:
             nil
+        case .givenUp: "it is on the other side of a recovery"
         case .refused(let end), .closedByPeer(let end), .closedHere(let end): end.description
         case .malformed(let error): "\(error)"
         case .unexpectedFrame(let kind): "\(kind)"
