@@ -98,6 +98,8 @@ class Generator:
     def _around_survivor(self, step: Step) -> list[Step]:
         """Decides who has the calls that the survivor lacks, and what happens until the other nodes return."""
         draw, role = self._random, step.target
+        if (step.name, step["others"], step["newer"]) == ("recover", "cut", "ignore"):
+            step = Step.parse(f"{step} links={self._split_random.choice(('up', 'down'))}")
         has_others = "spare" in self._traits[role]
         steps = [Step("settle")] if self._due else [Step("heal")] * bool(self._faults)
         if has_others and draw.random() < 0.8:
@@ -114,7 +116,8 @@ class Generator:
                 *self._calls("former", draw.randint(1, 3)),
                 Step("delete-key", self._target("delete-key"), {"in": "former"}),
             ]
-        if step.name == "salvage" or draw.random() < 0.4 or step["newer"] == "restore":
+        resumes_first = step.name == "salvage" or draw.random() < 0.4 or step["newer"] == "restore"
+        if resumes_first and step["links"] == "up":
             return [*steps, *ending, Step("resume"), Step("return")]
         return steps + draw.sample([*ending, Step("return")], len(ending) + 1)
 
@@ -213,6 +216,9 @@ class Generator:
             return self._role()
         if (name, key) == ("resume-copy", "links"):
             return self._split_random.choice(("up", "down"))
+        if (name, key) == ("recover", "links"):
+            # `_around_survivor` draws it.
+            return ""
         if key == "newer":
             return self._split_random.choice(("ignore", "ignore", "restore"))
         if key == "node" and 3 not in self.sizes:

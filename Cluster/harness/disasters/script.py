@@ -65,7 +65,7 @@ GRAMMAR = {
     "promote": ("standby|third", "interrupt"),
     "rejoin": ("", "interrupt"),
     "restore": (_MOMENT, "address interrupt"),
-    "recover": (_ROLE, "node others newer"),
+    "recover": (_ROLE, "node others newer links"),
     "salvage": (_ROLE, "node others log newer"),
     "practice": (_MOMENT, "in interrupt"),
     "resume": ("", "mode interrupt"),

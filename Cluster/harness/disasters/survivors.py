@@ -27,7 +27,7 @@ def go_on_alone(world: World, step: Step) -> str:
     is_complete = former.current_leader() is survivor and step["log"] == "kept"
     world.await_deliveries(former)
     shipped = _shipped_changes(world, former)
-    _give_up_others(world, former, survivor, step["others"])
+    _give_up_others(world, former, survivor, step)
     site = world.add_site(former.region, "recovered" if step.name == "recover" else "salvaged", at=[survivor.slot])
     command, result = _make_first_node(world, site, survivor, step)
     if result.status:
@@ -58,6 +58,8 @@ def _choose_survivor(world: World, site: Site, step: Step) -> SiteNode:
     world.require_latest_release(site)
     if step.name == "recover" and len(site.nodes) == 1:
         raise NotApplicable(f"{site} has only one node")
+    if step["links"] == "down" and (step["others"], step["newer"]) != ("cut", "ignore"):
+        raise NotApplicable("links=down needs others=cut, and no restore")
     if world.former or any(node.is_blocked for node in site.nodes):
         raise NotApplicable("nodes are already cut off")
     if site.is_paused_by_restore():
@@ -75,7 +77,8 @@ def _shipped_changes(world: World, site: Site) -> Changes:
     return changes if await_shipping(site) else {}
 
 
-def _give_up_others(world: World, site: Site, survivor: SiteNode, fate: str) -> None:
+def _give_up_others(world: World, site: Site, survivor: SiteNode, step: Step) -> None:
+    fate = step["others"]
     others = [node for node in site.nodes if node is not survivor]
     if fate == "destroyed" or not others:
         world.destroy(site)
@@ -91,7 +94,7 @@ def _give_up_others(world: World, site: Site, survivor: SiteNode, fate: str) -> 
         inside = [node.slot for node in others]
         near = set(slots(site.region)) - set(inside)
         world.former_links = {link for a in inside for b in near for link in ((a, b), (b, a))}
-        world.former_links |= world.links_out(site, inside)
+        world.former_links |= world.links_out(site, inside if step["links"] == "up" else [survivor.slot])
         with site.judge.fault():
             world.shared.network.cut(world.former_links)
         site.wait_until_serving()
