@@ -11,6 +11,9 @@ struct IdentityClaims {
         let incarnation: UInt64
         /// Of the process alone.
         let nonce: UInt64
+
+        /// A repair and the start that follows it share the nonce, or the peers would refuse the node for ``silence``.
+        static let processNonce = UInt64.random(in: .min ... .max)
     }
 
     /// How far a node's log reaches. A disk that went back in time is shorter than what it was known to hold.

@@ -99,7 +99,7 @@ final class PeerDesk: PeerSender {
         certificate = try? Certificate(pem: identity.certificatePEM)
         hold = try UpgradeHoldStore(path: configuration.upgradeHoldFile)
         recovery = try RecoveryState(configuration.node, store)
-        claim = IdentityClaims.Claim(incarnation: configuration.node.incarnation.raw, nonce: .random(in: .min ... .max))
+        claim = IdentityClaims.Claim(incarnation: configuration.node.incarnation.raw, nonce: IdentityClaims.Claim.processNonce)
         admission = PeerAdmission(ownNode: node.id)
         if let registry = try store.clusterRegistry(), admission.refresh(from: registry) {
             nodes = registry.nodes

@@ -59,7 +59,7 @@ package final class RepairLinks: Sendable {
         let nodes = try KnownNodesFile.read(configuration.knownNodesFile)
         let statusRequest = StatusQuestion(
             claim: IdentityClaims.Claim(
-                incarnation: configuration.node.incarnation.raw, nonce: .random(in: .min ... .max)),
+                incarnation: configuration.node.incarnation.raw, nonce: IdentityClaims.Claim.processNonce),
             reach: IdentityClaims.Reach(found: log.isDamaged ? .max : log.lastIndex.raw),
             address: configuration.peerAddress
         ).encode()
