@@ -166,9 +166,9 @@ package struct RegionComparison: Sendable {
     }
 
     private func verify(_ item: Item, in txn: borrowing ReadTransaction) throws -> Difference? {
-        guard item.replication?.primaryRegion == nil, !item.isRemovalQueued, var difference = item.overwrite else {
-            return nil
-        }
+        guard try item.replication?.primaryRegion == nil || isNamesake(item, in: txn), !item.isRemovalQueued,
+            var difference = item.overwrite
+        else { return nil }
         guard let replica = replica(in: item.replication), let number = item.number else {
             // A region that knows of its orphan reports it itself.
             guard let remote = item.remote.entry, remote.primary == primary, !remote.isStandalone else { return nil }
@@ -181,6 +181,14 @@ package struct RegionComparison: Sendable {
         }
         if item.remote == .absent { difference.effects = [] }
         return difference
+    }
+
+    /// Whether this region's replica shares only its name with the other region's item, which may then be an orphan.
+    private func isNamesake(_ item: Item, in txn: borrowing ReadTransaction) throws -> Bool {
+        guard item.replication?.origin != nil, let number = item.number, let remote = item.remote.entry else {
+            return false
+        }
+        return try store.replicas.replicationRow(of: number, in: txn)?.resource != remote.resource
     }
 
     private func planResume(of item: Item, in txn: borrowing ReadTransaction) throws -> Difference? {
