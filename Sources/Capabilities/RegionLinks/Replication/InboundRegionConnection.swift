@@ -152,13 +152,13 @@ final class InboundRegionConnection: Sendable {
     private func answer(_ request: RegionFrame, from caller: RegionRecord) async throws -> RegionFrame {
         let region = caller.region.name
         let (remote, level) = (remote.withLock { $0 }, remoteLevel.withLock { $0 })
-        if try isChallenged(caller) {
-            _ = try await localCluster.handle.proposeAndWait(
-                Command(SuccessionCommand.setChallenged(region: region, false)))
-        }
+        if request.kind != .greet { try await answerChallenge(to: caller) }
         switch request.kind {
         case .greet:
-            let response = try await respond(to: GreetingRequest(decoding: request.body), from: region)
+            let greeting = try GreetingRequest(decoding: request.body)
+            // A caller that has noticed its revert keeps its link, but is no longer the cluster that is challenged.
+            if greeting.introduction?.timeline.id == remote.timeline { try await answerChallenge(to: caller) }
+            let response = try await respond(to: greeting, from: region)
             return RegionFrame(kind: .greeted, body: response.body)
         case .beginSession:
             try localCluster.checkMayReceive(from: remote, of: caller)
@@ -189,6 +189,12 @@ final class InboundRegionConnection: Sendable {
         case .refusal, .pair, .paired, .greeted, .sessionBegun, .delivered, .sessionOpened, .fetched:
             throw RegionRefusal.malformed
         }
+    }
+
+    private func answerChallenge(to caller: RegionRecord) async throws {
+        guard try isChallenged(caller) else { return }
+        _ = try await localCluster.handle.proposeAndWait(
+            Command(SuccessionCommand.setChallenged(region: caller.region.name, false)))
     }
 
     /// Whether the caller will be replaced by a successor unless it sends a request.

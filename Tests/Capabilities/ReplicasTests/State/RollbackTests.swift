@@ -1,3 +1,4 @@
+import ClusterIdentity
 import MemoryLog
 import NIOPosix
 import Testing
@@ -146,6 +147,58 @@ struct RollbackTests {
             introduction: nil, reportedMembers: members)
         #expect(try await arbiter.judge().verdict == .refused)
         await standby.stop()
+    }
+
+    @Test("does not pass for its original when it greets over a link from before its revert", .timeLimit(.minutes(1)))
+    func answersNoChallenge() async throws {
+        let (primary, standby) = (try await TestRegion("us-east-1"), try await TestRegion("eu-west-1"))
+        for region in [primary, standby] {
+            region.log.raise(to: .newest)
+            await eventually("the level has risen") { try region.store.level() == .newest }
+        }
+        try await primary.add(standby, try await standby.token())
+        let record = try #require(try primary.store.replicas.region(standby.name))
+        var greeting = GreetingRequest(
+            members: try primary.home.membership(), level: .newest,
+            introduction: try primary.home.introduction(to: record))
+        let certificate = try Certificate(pem: await primary.home.credential().certificatePEM)
+        await primary.stop()
+        let link = InboundRegionConnection(certificate, of: standby.home)
+        func isChallengedAfterGreeting() async throws -> Bool {
+            try await standby.propose(Command(SuccessionCommand.setChallenged(region: primary.name, true)))
+            #expect(await link.answer(RegionFrame(kind: .greet, body: greeting.body))?.kind == .greeted)
+            return try standby.store.replicas.succession(ofRegion: primary.name).isChallenged
+        }
+        _ = await link.answer(RegionFrame(kind: .greet, body: greeting.body))
+        try await standby.propose(.region(.setEndpoints([], region: primary.name)))
+        #expect(try await !isChallengedAfterGreeting())
+
+        greeting.introduction?.timeline = ClusterTimeline.founding.forked(as: TimelineID(rawValue: 1), at: 1)
+        greeting.introduction?.claimsRegion = false
+        #expect(try await isChallengedAfterGreeting())
+        await standby.stop()
+    }
+
+    @Test("reports a replica whose deletion the standby has forgotten, even if a third region has reused its name")
+    func findsOrphanBehindNamesake() throws {
+        let secret = SecretReference.of("n", suffix: "AbC123")
+        try original.create("n", "deleted", replicas: ReplicaRequest([.init(region: "b")], isForced: false))
+        try connect(original)
+        let olderStandby = try RegionFixture("b")
+        try olderStandby.fixture.apply(Array(standby.fixture.log.dropFirst()))
+        try original.apply(.removeReplicas(secret, regions: ["b"])).throwIfRefused()
+        try original.fixture.apply(.deleteSecret(secret, .immediately)).throwIfRefused()
+        try connect(original)
+        #expect(try original.compare(with: olderStandby, for: .verification).map(\.isOrphan) == [true])
+
+        let third = try RegionFixture("c")
+        try third.pair(with: original)
+        try third.create(
+            "n", "other", suffix: "XyZ789", replicas: ReplicaRequest([.init(region: "a")], isForced: false))
+        try TestDelivery.all(from: third, to: original)
+        #expect(try original.replication("n")?.primaryRegion == "c")
+        #expect(try original.compare(with: olderStandby, for: .verification).map(\.isOrphan) == [true])
+        #expect(try original.compare(with: standby, for: .verification) == [])
     }
 
     @Test("is not suspected after a lost response")
