@@ -27,7 +27,8 @@ struct RegionSimulationTests {
     /// What a long run must have done at least once.
     private static let events: [String] = [
         ["election", "cut", "abort", "restore", "resume", "practiceCopy", "repeatedHandover", "endedSession", "fetch"],
-        ["secretReplica", "parameterReplica"],
+        ["upToDateSurvivor", "laggingSurvivor", "silentRegion", "losslessRecovery", "revertedSurvivor"],
+        ["olderDisks", "revertedDisks", "acceptedRevert", "secretReplica", "parameterReplica"],
         SimulatedNetwork.Fault.allCases.map(\.rawValue), Cause.Kind.allCases.map(\.rawValue),
         (0...UInt8.max).compactMap(Delivery.Kind.init).map { "\($0)" },
     ].flatMap { $0 }

@@ -27,6 +27,7 @@ struct Cause {
     var blockedNames: [String] = []
     var isRootKeyChange = false
     var isRepair = false
+    var recordsRevert = false
     var acceptedTimeline: TimelineID?
 
     init(_ command: Command) {
@@ -67,6 +68,11 @@ struct Cause {
         case let command as SwitchOverCommand:
             if case .beginHandover = command { beginsHandover = true }
             if case .takeOver(_, let number, _) = command { (kind, session) = (.handover, number) }
+        case let command as TimelineCommand:
+            switch command {
+            case .recordRevert, .recovery(.recordLoss): recordsRevert = true
+            default: break
+            }
         case let command as ComparisonCommand: if case .repair = command { isRepair = true }
         case let command as ResumeCommand: if case .recover = command { kind = .recovery }
         case let command as SuccessionCommand:

@@ -40,10 +40,21 @@ extension Ledger {
     }
 
     private func checkFindings(of cluster: SimulatedCluster) throws -> [Violation?] {
-        var problems = try cluster.findings().map(\.code).filter {
+        var findings = try cluster.findings()
+        for other in network.production {
+            for item in other.view.items.values
+            where item.origin?.region == cluster.region && cluster.view[item]?.replica(in: other.region) == nil {
+                findings.removeAll { isOrphanReport($0, of: item, in: other) }
+            }
+        }
+        var problems = findings.map(\.code).filter {
             !(Self.orphanCodes + Self.conflictCodes).contains($0)
         }.sorted()
         if try cluster.store.standby.activeSwitchOver() != nil { problems.append("a switch-over") }
+        if try cluster.store.revert() != nil { problems.append("a revert") }
+        if try !cluster.store.recovery.regionsUncomparedSinceRecovery().isEmpty {
+            problems.append("an uncompared region")
+        }
         if cluster.view.home == nil { problems.append("accounts without a home") }
         if cluster.view.items.values.contains(where: { [.ahead, .behind].contains($0.origin?.orphanState) }) {
             problems.append("a replica of its own replica")
@@ -104,7 +115,8 @@ extension Ledger {
         guard let region = item.replication?.primaryRegion, let other = network[region],
             other.view[item]?.replica(in: cluster.region) == nil
         else { return nil }
-        if forkedItems.contains(item.id) || other.isRestored,
+        if try other.findings().contains(where: { isOrphanReport($0, of: item, in: cluster) }) { return nil }
+        if forkedItems.contains(item.id) || !other.isFounding,
             try cluster.findings().contains(where: {
                 Self.orphanCodes.contains($0.code) && $0.subject.contains(item.name)
             })

@@ -4,7 +4,7 @@ import LMDB
 @testable import Standby
 @testable import State
 
-/// What a cluster's history includes. A restored cluster starts with the knowledge of its snapshot.
+/// What a cluster's history includes. A cluster with an older state starts with the knowledge of its snapshot.
 struct Knowledge {
     /// By item ID: the values that the cluster has held, and those that their writers knew.
     var values: [String: Set<String>] = [:]
@@ -54,7 +54,7 @@ final class Ledger {
 
     let network: SimulatedNetwork
     private(set) var violations: [Violation] = []
-    private(set) var coverage: Set<String> = []
+    var coverage: Set<String> = []
     private(set) var lastChangeAt: Int64 = 0
     /// The values that a client has deleted or written to a practice copy, or whose loss the operator has confirmed.
     var expendableValues: Set<String> = []
@@ -63,6 +63,9 @@ final class Ledger {
     private(set) var detachedItems: Set<String> = []
     /// The root keys that were changed outside the home, which affects only that region.
     private(set) var localRootKeys: Set<String> = []
+
+    /// By cluster name, for each recovered or reverted cluster.
+    var setbacks: [String: Setback] = [:]
 
     /// Every content that an item has had as a primary.
     private var histories: [Key: [String]] = [:]
@@ -84,7 +87,7 @@ final class Ledger {
         violations.append(violation)
     }
 
-    private func report(_ rule: Violation.Rule, _ text: String) { report(Violation(rule: rule, text: text)) }
+    func report(_ rule: Violation.Rule, _ text: String) { report(Violation(rule: rule, text: text)) }
 
     /// Records the losses that the operator of `cluster` accepts for its reconciliation with `region`.
     func recordPlan(_ differences: [Difference], in cluster: SimulatedCluster, with region: String) {
@@ -113,11 +116,19 @@ final class Ledger {
         forkedItems.formUnion(cluster.view.items.values.map(\.id) + [Self.accounts])
     }
 
-    /// Starts to observe a new or restored cluster.
+    /// Starts to observe a cluster whose first entries are applied.
     func observe(_ cluster: SimulatedCluster) throws {
         try cluster.view.update(from: cluster.store)
         for item in cluster.view.items.values { remember(item, in: cluster) }
-        if cluster.isRestored, !cluster.isPracticeCopy { recordFork(of: cluster) }
+        try recordSetback(of: cluster)
+        if !cluster.isFounding, !cluster.isPracticeCopy { recordFork(of: cluster) }
+        if case .olderDisks = cluster.origin {
+            // The disks have the sessions and history IDs that were current when they were saved.
+            for record in try cluster.store.replicas.regions() {
+                sessions[Key(cluster, record.region.name)] = record.session
+                historyIDs[Key(cluster, record.region.name)] = record.remoteHistoryID
+            }
+        }
         cluster.log.didApply = { [self] mutation, outcome in
             do {
                 let cause = Cause(mutation.command)
@@ -137,6 +148,8 @@ final class Ledger {
         try cluster.view.update(from: cluster.store)
         checkSession(of: entry, outcome)
         try checkQueue(after: entry)
+        if cause.recordsRevert { try checkRevert(of: cluster) }
+        try checkUncomparedRegions(of: cluster)
         try checkNewHistory(after: entry)
         if cause.kind == .succession, outcome == .done { try checkSuccession(after: entry) }
         // A repair would hide a mistake of the deliveries.
@@ -241,16 +254,16 @@ final class Ledger {
         if !isCurrent { coverage.insert("endedSession") }
         if case .failed = outcome, cluster.view == entry.before { return }
         if !isCurrent { report(.sessions, "\(cluster.name) accepts an ended session of \(sender.name)") }
-        if sender.isRestored, !sender.resumedRegions.contains(cluster.region) {
+        if sender.lineage.resumedRegions?.contains(cluster.region) == false, !mayHaveSentBeforeRevert(sender) {
             report(.copyChangesNothing, "\(sender.name) delivers to \(cluster.name) before it is resumed")
         }
     }
 
     private func checkSuccession(after entry: Entry) throws {
         let cluster = entry.cluster
-        guard
-            let successor = network.clusters.first(where: {
-                $0.region == entry.cause.region && $0.timeline == entry.cause.acceptedTimeline
+        guard let timeline = entry.cause.acceptedTimeline,
+            let successor = network.clusters.last(where: {
+                $0.region == entry.cause.region && $0.timelines.contains(timeline)
             })
         else { return }
         log(entry, "accepts \(successor.name)")
@@ -263,13 +276,13 @@ final class Ledger {
             return source == successor.region && handover.epoch != epoch
         }
         if successor.isPracticeCopy { cluster.knowledge.mistakenSuccessions.insert(successor.region) }
-        if successor.isRestored, successor.resumedRegions.isEmpty {
+        if successor.lineage.resumedRegions == [], timeline == successor.timelines.last {
             report(.succession, "\(cluster.name) accepts \(successor.name) without its operator's word")
         }
         guard successor.isPracticeCopy, let original = network[successor.region],
             try original.store.timeline().isActive,
             try cluster.store.replicas.succession(ofRegion: original.region).predecessors.last?.timeline
-                == original.timeline,
+                == original.timelines.last,
             network.wasReliable(between: cluster, and: original)
         else { return }
         report(.succession, "\(cluster.name) accepts \(successor.name) while \(original.name) answers")

@@ -15,6 +15,8 @@ struct Violation: Hashable, CustomStringConvertible {
         case noUnlistedLoss = "regions.md R20"
         case staysRevoked = "regions.md R21"
         case adviceWorks = "regions.md R26"
+        case revert = "regions.md R29"
+        case recovery = "regions.md R35"
         case deterministicApply = "every node has the same state"
     }
 

@@ -33,10 +33,7 @@ extension RegionWorld {
 
     /// Runs the commands that the cluster's findings print for it.
     func followAdvice(in cluster: SimulatedCluster, mayRejoin: Bool = true) throws {
-        if try cluster.store.revert() != nil {
-            ledger.report(Violation(rule: .succession, text: "\(cluster.name) reports a revert that did not happen"))
-        }
-        guard try cluster.store.timeline().isActive else { return resume(cluster) }
+        guard try cluster.store.timeline().isActive, try cluster.store.revert() == nil else { return resume(cluster) }
         for advice in try cluster.findings().map(\.advice).sorted() {
             let words = advice.split(separator: " ").map(String.init)
             guard words.first == "conclave", words.last == "DIRECTORY" else { continue }

@@ -1,15 +1,13 @@
-@testable import Recovery
-@testable import RegionLinks
-@testable import Regions
 @testable import Replicas
 @testable import State
 
-/// Restores after a total loss, and rehearsals beside a living original.
+/// The ways back to an older state: restores after a total loss, rehearsals beside a living original, recoveries from
+/// one survivor, and reverts to older disks.
 extension RegionWorld {
     private var practiceCopy: SimulatedCluster? { network.clusters.first { $0.isPracticeCopy && $0.isRunning } }
 
     func saveSnapshot(of cluster: SimulatedCluster) throws {
-        guard features.contains(.restores) || features.contains(.practiceCopies) else { return }
+        guard !Set(features).isDisjoint(with: [.restores, .practiceCopies, .recoveries, .olderDisks]) else { return }
         record("snapshot", "of \(cluster.name)")
         snapshots[cluster.region] = try cluster.saveSnapshot(to: "\(directory)/snapshot-\(nextNumber())")
     }
@@ -41,36 +39,45 @@ extension RegionWorld {
     private func restore(_ region: String, isPracticeCopy: Bool = false) throws -> SimulatedCluster {
         // Certificates are dated in seconds, and no real restore is faster.
         scheduler.run(milliseconds: 1_000)
-        let cluster = try addCluster(region, isPracticeCopy: isPracticeCopy)
+        guard let snapshot = snapshots[region] else { throw SetUpFailure(description: "\(region) has no snapshot") }
+        let cluster = try addCluster(region, from: .restore(snapshot), isPracticeCopy: isPracticeCopy)
         cluster.elect()
         return cluster
     }
 
-    /// Runs `conclave operator resume`, or sometimes `conclave region resume`, which shows no plan.
-    func resume(_ cluster: SimulatedCluster) {
-        let unattendedRegion = scheduler.chance(15) ? otherRegion(than: cluster) : nil
-        let takesNewer = scheduler.chance(70)
-        run("resume", cluster.region, in: cluster) { [self] handler in
-            let timeline = try cluster.store.timeline()
-            // A region has accepted a practice copy while it could not reach this cluster.
-            if !cluster.isPracticeCopy, let other = timeline.rejectedBy.flatMap({ network[$0] }) {
-                record("acceptTimeline", "of \(cluster.name) in \(other.name)")
-                try await other.handler.approveTimeline(timeline.id, ofRegion: cluster.region)
+    /// Continues from a node that lags by nothing, by a few calls, or since the last snapshot.
+    func recoverFromSurvivor(of cluster: SimulatedCluster) throws {
+        let isUpToDate = scheduler.chance(30)
+        if !isUpToDate, snapshots[cluster.region]?.source != cluster.name || scheduler.chance(60) {
+            try saveSnapshot(of: cluster)
+            for _ in 0..<scheduler.draw(1...8) {
+                try callAsClient()
+                scheduler.run(milliseconds: scheduler.draw(1...70))
             }
-            if let unattendedRegion {
-                cluster.resumedRegions.insert(unattendedRegion)
-                try await handler.resume(region: unattendedRegion)
-                return
-            }
-            let plan = try await handler.resumer.resumePlan(takingNewer: takesNewer)
-            cluster.resumedRegions.formUnion(plan.regions.map(\.region))
-            for region in plan.regions {
-                scheduler.log(
-                    "\(cluster.name) takes from \(region.region), \(region.state): \(region.taken.map(\.text))")
-                ledger.recordPlan(
-                    region.lost + region.taken.filter { $0.change == .replaced }, in: cluster, with: region.region)
-            }
-            try await handler.resumer.resume(takingNewer: takesNewer, plan: plan.id)
         }
+        cluster.stop()
+        if isUpToDate { try saveSnapshot(of: cluster) }
+        guard let snapshot = snapshots[cluster.region] else { return }
+        let uncertainCount = scheduler.chance(25) ? Int(scheduler.draw(1...3)) : 0
+        let recovered = try addCluster(cluster.region, from: .survivor(snapshot, uncertainCount: uncertainCount))
+        record(isUpToDate ? "upToDateSurvivor" : "laggingSurvivor", "of \(cluster.name) as \(recovered.name)")
+        if scheduler.chance(40) { cut(cluster.region, from: otherRegion(than: cluster)) }
+        recovered.elect()
+    }
+
+    /// Restarts the cluster from its last snapshot, if both other regions can show that: each must have received a
+    /// later checkpoint of the same timeline.
+    func revertToOlderDisks(_ cluster: SimulatedCluster) throws {
+        guard let snapshot = snapshots[cluster.region], snapshot.source == cluster.name, cluster.timelines.count == 1
+        else { return }
+        for other in network.production where other !== cluster {
+            let received = try other.store.comparisons.checkpoint(.received, of: cluster.region)
+            guard [received.timeline] == cluster.timelines, received.number > snapshot.checkpoints[other.region] ?? 0
+            else { return }
+        }
+        cluster.stop()
+        let reverted = try addCluster(cluster.region, from: .olderDisks(snapshot))
+        record("olderDisks", "of \(cluster.name) as \(reverted.name)")
+        reverted.elect()
     }
 }

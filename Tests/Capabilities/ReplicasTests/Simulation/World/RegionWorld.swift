@@ -17,6 +17,7 @@ final class RegionWorld: @unchecked Sendable {
     /// Each seed enables a subset, since some events hide the effects of others.
     enum Feature: CaseIterable {
         case elections, cuts, clockErrors, switchOvers, promotions, restores, practiceCopies, detachments
+        case recoveries, olderDisks
         /// `c` is a standby too.
         case secondStandby
         /// `a` cannot dial `b`, which therefore fetches its changes.
@@ -105,7 +106,7 @@ final class RegionWorld: @unchecked Sendable {
     private func setUp() throws {
         for region in Self.regions {
             if features.contains(.clockErrors) { clockErrors[region] = scheduler.draw(-120_000...120_000) }
-            try addCluster(region).commit(.createAccount)
+            try addCluster(region, from: .founding).commit(.createAccount)
         }
         try pairAll()
         let home = network.clusters[0]
@@ -129,9 +130,11 @@ final class RegionWorld: @unchecked Sendable {
         if features.contains(.fenceRaces) { network.enabledFaults = [.lostRequest] }
     }
 
-    func addCluster(_ region: String, isPracticeCopy: Bool = false) throws -> SimulatedCluster {
+    func addCluster(_ region: String, from origin: SimulatedCluster.Origin, isPracticeCopy: Bool = false) throws
+        -> SimulatedCluster
+    {
         let cluster = try SimulatedCluster(
-            region, from: snapshots[region], clockError: clockErrors[region] ?? 0, in: directory, on: network)
+            region, from: origin, clockError: clockErrors[region] ?? 0, in: directory, on: network)
         cluster.isPracticeCopy = isPracticeCopy
         try ledger.observe(cluster)
         return cluster
@@ -177,6 +180,10 @@ final class RegionWorld: @unchecked Sendable {
         case 31..<33 where features.contains(.restores): try destroyAndRestore(cluster)
         case 33..<35 where features.contains(.practiceCopies): try rehearseRestore(of: preferringHome(to: cluster))
         case 35..<55: try followAdvice(in: cluster)
+        case 55..<57 where features.contains(.recoveries): try recoverFromSurvivor(of: cluster)
+        case 57..<61 where features.contains(.olderDisks): try revertToOlderDisks(cluster)
+        // A fence is short, and would rarely meet an abort otherwise.
+        case 61..<70 where cluster.view.fenceTarget != nil: abortSwitchOvers()
         default: try callAsClient()
         }
         scheduler.run(milliseconds: scheduler.draw(1...70))
@@ -270,10 +277,9 @@ final class RegionWorld: @unchecked Sendable {
                 }
                 appliedCount = count
             }
-            let timeline = try cluster.store.timeline()
-            for (fork, id) in zip(timeline.ancestors, timeline.ancestors.dropFirst().map(\.timeline) + [timeline.id]) {
-                try apply(through: Int(fork.index))
-                try store.separateFromOriginal(timelineID: id)
+            for restore in cluster.lineage.restores {
+                try apply(through: restore.entryCount)
+                try store.separateFromOriginal(timelineID: restore.timeline)
             }
             try apply(through: cluster.log.entries.count)
             if try store.committedStateHash() != cluster.store.committedStateHash() {

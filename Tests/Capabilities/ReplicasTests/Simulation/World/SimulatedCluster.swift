@@ -20,8 +20,8 @@ import struct Raft.NodeID
 @testable import State
 @testable import StateSupport
 
-/// One cluster: a real store, and the product's leader tasks and operator commands on top of it. A restore makes a new
-/// one with the same region.
+/// One cluster: a real store, and the product's leader tasks and operator commands on top of it. A restore, a recovery
+/// or a revert makes a new one with the same region.
 ///
 /// Unchecked, because only the scheduler's thread touches it.
 final class SimulatedCluster: @unchecked Sendable {
@@ -30,6 +30,36 @@ final class SimulatedCluster: @unchecked Sendable {
         let keyring: Keyring
         let entries: [Mutation]
         let knowledge: Knowledge
+        let view: ClusterContents
+        let lineage: Lineage
+        let identity: NodeIdentity
+        /// The name of the cluster that has saved it.
+        let source: String
+        /// By region: the last `DeliveryCheckpoint` that was sent there.
+        let checkpoints: [String: UInt64]
+    }
+
+    enum Origin {
+        case founding
+        case restore(Snapshot)
+        /// - `uncertainCount`: How many of its last entries the survivor does not know to be committed.
+        case survivor(Snapshot, uncertainCount: Int)
+        case olderDisks(Snapshot)
+
+        var snapshot: Snapshot? {
+            switch self {
+            case .founding: nil
+            case .restore(let snapshot), .survivor(let snapshot, _), .olderDisks(let snapshot): snapshot
+            }
+        }
+    }
+
+    /// What a cluster inherits from the one whose state it continues.
+    struct Lineage {
+        /// The changes that restores have made outside the log, which a replay must repeat.
+        var restores: [(entryCount: Int, timeline: TimelineID)] = []
+        /// The regions that the operator has asked to resume since the last restore or revert; nil if there was none.
+        var resumedRegions: Set<String>?
     }
 
     private static let logger = Logger(label: "simulation") { _ in SwiftLogNoOpLogHandler() }
@@ -40,12 +70,12 @@ final class SimulatedCluster: @unchecked Sendable {
     let log: SimulatedLog
     let certificate: Certificate
     let context: LocalClusterContext
-    let timeline: TimelineID
-    let isRestored: Bool
+    let origin: Origin
+    var lineage: Lineage
+    /// The timeline on which the cluster has started, and those of its reverts.
+    var timelines: [TimelineID]
     /// Whether the cluster was restored beside its living original.
     var isPracticeCopy = false
-    /// The regions that the operator has asked to resume since the restore.
-    var resumedRegions: Set<String> = []
     /// The state after the last entry.
     var view = ClusterContents()
     var knowledge: Knowledge
@@ -53,36 +83,50 @@ final class SimulatedCluster: @unchecked Sendable {
     var acceptedHandovers: [Command] = []
 
     private let scheduler: Scheduler
+    private let identity: NodeIdentity
     private var leaderTasks: [Task<Void, Never>] = []
 
     var store: StateStore { log.store }
+    var isFounding: Bool { origin.snapshot == nil }
     var isRunning: Bool { !log.isClosed }
     var handler: RegionHandler { RegionHandler(context, group: MultiThreadedEventLoopGroup.singleton) }
 
-    /// Founds a cluster, or restores one as `Refounding` does.
+    /// Writes the first entries as `Refounding` does.
     ///
     /// - Parameter clockError: In milliseconds.
-    init(
-        _ region: String, from snapshot: Snapshot?, clockError: Int64, in directory: String,
-        on network: SimulatedNetwork
-    ) throws {
+    init(_ region: String, from origin: Origin, clockError: Int64, in directory: String, on network: SimulatedNetwork)
+        throws
+    {
         let scheduler = network.scheduler
+        let snapshot = origin.snapshot
         self.scheduler = scheduler
         self.region = region
+        self.origin = origin
         name = "\(region)\(network.clusters.count)"
-        isRestored = snapshot != nil
         knowledge = snapshot?.knowledge ?? Knowledge()
+        lineage = snapshot?.lineage ?? Lineage()
         let keyring = snapshot?.keyring ?? .forTesting(clusterID: String(repeating: region, count: 32))
         let store = try Self.makeStore(at: "\(directory)/\(name)", region: region, keyring: keyring)
-        timeline = snapshot == nil ? .founding : TimelineID(rawValue: scheduler.random.next())
-        if let snapshot {
-            _ = try store.install(snapshot: snapshot.path)
-            try store.separateFromOriginal(timelineID: timeline)
-        }
+        if let snapshot { _ = try store.install(snapshot: snapshot.path) }
         log = SimulatedLog(store: store, entries: snapshot?.entries ?? [], scheduler: scheduler, logger: Self.logger)
 
         let clock: StateHandle.Clock = { scheduler.wallTime.adding(milliseconds: clockError) }
-        let identity = try Self.addFirstNode(to: log, at: clock())
+        let identity: NodeIdentity
+        switch origin {
+        case .founding: identity = try Self.addFirstNode(to: log, at: clock())
+        case .restore(let snapshot):
+            let timeline = TimelineID(rawValue: scheduler.random.next())
+            try store.separateFromOriginal(timelineID: timeline)
+            lineage.restores.append((snapshot.entries.count, timeline))
+            lineage.resumedRegions = []
+            identity = try Self.addFirstNode(to: log, at: clock())
+        case .survivor(let snapshot, let uncertainCount):
+            identity = snapshot.identity
+            try Self.takeOver(log, by: identity.node, committedIndex: log.entries.count - uncertainCount, at: clock())
+        case .olderDisks(let snapshot): identity = snapshot.identity
+        }
+        self.identity = identity
+        timelines = [try store.timeline().id]
         certificate = try Certificate(pem: identity.certificatePEM)
         context = LocalClusterContext(
             ReplicatedState(store: store, log: log, applier: log.applier, components: [], logger: Self.logger),
@@ -119,6 +163,22 @@ final class SimulatedCluster: @unchecked Sendable {
         return try NodeIdentity(first: id, key: key, of: record, keyring: keyring, now: seconds)
     }
 
+    /// Writes the entries of `conclave cluster recover` in a cluster without a backup.
+    private static func takeOver(_ log: SimulatedLog, by survivor: NodeID, committedIndex: Int, at time: Timestamp)
+        throws
+    {
+        let index = UInt64(committedIndex)
+        let commands: [Command] = [
+            Command(TimelineCommand.forkAfterRecovery(commitIndex: index)), .cluster(.refound(by: .survivor(survivor))),
+            .recovery(.begin(RecoveryRecord(isSalvage: false, recoveredAt: time, committedIndex: index, backup: nil))),
+        ]
+        for command in commands {
+            try log.commit(
+                Mutation(account: .nobody, at: time, keyTerm: log.store.keyring.currentTerm, command: command)
+            ).throwIfRefused()
+        }
+    }
+
     /// Applies a command without a delay.
     @discardableResult
     func commit(_ command: Command) -> Outcome {
@@ -147,7 +207,11 @@ final class SimulatedCluster: @unchecked Sendable {
 
     func saveSnapshot(to path: String) throws -> Snapshot {
         try store.writeSnapshot(to: path, attachment: [])
-        return Snapshot(path: path, keyring: store.keyring, entries: log.entries, knowledge: knowledge)
+        let checkpoints = try RegionWorld.regions.map { ($0, try store.comparisons.checkpoint(.sent, of: $0).number) }
+        return Snapshot(
+            path: path, keyring: store.keyring, entries: log.entries, knowledge: knowledge, view: view,
+            lineage: lineage, identity: identity, source: name,
+            checkpoints: Dictionary(uniqueKeysWithValues: checkpoints))
     }
 
     /// The findings about replication that `conclave status` shows, except those about unreachable regions.

@@ -32,6 +32,8 @@ final class SimulatedNetwork: @unchecked Sendable {
     var cuts: Set<Set<String>> = []
     /// The cluster that delivers in each session.
     private(set) var senders: [UInt64: SimulatedCluster] = [:]
+    /// By cluster name: the regions to which it has sent a comparison.
+    private(set) var comparedRegions: [String: Set<String>] = [:]
     /// The faults and the kinds of frames that have occurred.
     private(set) var coverage: Set<String> = []
     /// By sending and receiving region: when a request last arrived from a cluster that had stopped meanwhile.
@@ -72,6 +74,7 @@ final class SimulatedNetwork: @unchecked Sendable {
         var words = ["\(frame.kind)"]
         if frame.kind == .deliver || frame.kind == .fetched, let delivery = try? Delivery(decoding: frame.body) {
             senders[delivery.session] = sender
+            if delivery.kind == .comparison { comparedRegions[sender.name, default: []].insert(receiver.region) }
             words.append("\(delivery.kind)")
         }
         if let fault {
