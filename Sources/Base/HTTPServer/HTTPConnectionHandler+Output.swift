@@ -26,7 +26,7 @@ extension HTTPConnectionHandler {
         }
         // SDKs retry on the same connection, which would keep them on a server that cannot serve.
         let closes =
-            slot.closes || answer.closesConnection || (answer.status >= 500 && !responder.isHealthy)
+            slot.closes || answer.closesConnection || (answer.status >= 500 && !hasLaterRequest && !responder.isHealthy)
             || ((isDraining || isRetiring || connection.isOverLimit) && slots.isEmpty)
         if closes, connection.isOverLimit { recordDrop(for: .connectionLimit) }
         append(HTTPResponseEncoder.byteCountMax(of: response)) { output in
@@ -38,6 +38,9 @@ extension HTTPConnectionHandler {
         if closes { endAfterThisAnswer() }
         if unflushedByteCount >= Self.unflushedByteCountMax { flush() }
     }
+
+    /// Whether a client that pipelines has sent another request after the one that is being answered.
+    private var hasLaterRequest: Bool { !slots.isEmpty || (isParsing ? isMoreOutputLikely : !input.isEmpty) }
 
     func writeInterim(_ text: StaticString) {
         append(text.utf8CodeUnitCount) { output in

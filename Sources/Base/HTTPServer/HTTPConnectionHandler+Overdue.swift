@@ -7,7 +7,7 @@ extension HTTPConnectionHandler {
 
     /// Call it at each tick while the responder is unhealthy.
     func endOverdueCalls(at now: UInt64) {
-        if let first = slots.first, first.isInterrupted, let response = responder.response(toOverdue: first.call) {
+        while let first = slots.first, first.isInterrupted, let response = responder.response(toOverdue: first.call) {
             reserveForAbandonedCall()
             deliver(.now(response), to: firstSlotNumber)
         }

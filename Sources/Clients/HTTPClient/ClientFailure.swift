@@ -62,10 +62,11 @@ package struct ClientFailure: Error, CustomStringConvertible {
         busy = (endpoint, response)
     }
 
-    /// The retryable failures of several nodes.
+    /// The retryable failures of several nodes. A status 500 outranks other responses, as in ``following(_:)``.
     package init(all failures: [ClientFailure]) {
         self.init(failures.map(\.description).joined(separator: "; "), isRetryable: true)
-        busy = failures.compactMap(\.busy).last
+        let responses = failures.compactMap(\.busy)
+        busy = responses.first { $0.response.status == 500 } ?? responses.last
         attemptCount = failures.reduce(0) { $0 + $1.attemptCount }
         if failures.allSatisfy({ $0.certificateError != nil }) { certificateError = failures.first?.certificateError }
     }

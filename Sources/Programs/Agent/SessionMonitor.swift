@@ -16,6 +16,8 @@ struct SessionMonitor: Sendable {
 
     /// Runs until the task is cancelled.
     func run() async {
+        var client = client
+        client.retryPolicy = .once
         var schedule = RetrySchedule(nextRunAt: .now + Self.checkInterval)
         var lastFailure: ClientFailure?
         while (try? await Task.sleep(until: schedule.nextRunAt)) != nil {

@@ -19,7 +19,8 @@ extension APIResponder {
     package func response(toOverdue call: (any ResponseOwner)?) -> HTTPResponse? {
         guard var error = health().overdueError else { return nil }
         guard let exchange = call as? Exchange, let endpoint = exchange.endpoint else {
-            return ErrorResponses.response(to: error, in: .rest, id: .random())
+            // A site's writes are not tracked, so one may still take effect.
+            return ErrorResponses.response(to: APIError.outcomeUnknown, in: .rest, id: .random())
         }
         let isQuery = [.query, .revocation, .status, .scan].contains(endpoint.cost)
         // A stale query is working, not waiting. Operators need it most while the cluster has no leader.
