@@ -150,6 +150,8 @@ ROWS = [
         "--standby", {"beside": None, "rounds": 10, "seconds": 2}, {"rounds": 2}),
     Row("failover", "the gap in reads after the name has moved to a standby", "failover.measure_failover",
         "--standby", {"rounds": 3}, {"rounds": 1}),
+    Row("node-failures", "the gap in reads behind HAProxy and nginx while a node is cut off, frozen or killed", "failover.measure_node_failures",
+        "--standby", {"roles": ("leader", "follower"), "start_count": 300}, {"roles": ("leader",), "start_count": 50}),
     Row("audit-cost", "reads and writes with and without a trail", "audit.measure_costs",
         "--audit", {"rounds": 10, "seconds": 3, "loops": LOOPS}, {"rounds": 2}),
     Row("audit-search", "searches of ten million records", "audit.measure_search",

@@ -2,24 +2,29 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 import socket
 import subprocess
+import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from harness.network import free_ports
 from support.agent import FakeCluster
 from support.company import create_certificate
 from support.functions import Invocation, make_role, register, wait_for_event
 from support.grants import OnRequest, put_grant
+from support.hosts import can_change_hosts, with_hosts
 from support.laptop import Laptop
 from support.marks import LONG, long_cases
 from support.node import ACCOUNT, Node, executable, new_name, new_value, plain_environment
 from support.operator import conclave, refusal
+from support.relay import relay
 from support.runner import Account, running_runner
 from support.sign_in import Browser, ScriptedProvider, enable, sign_in
 from support.vault import TOKEN, running_vault
@@ -388,6 +393,21 @@ def test_command_works_with_the_first_node_dead(client: Client, command: str) ->
     assert COMMANDS[command](client)
 
 
+@pytest.mark.parametrize(
+    "command", ["run", *long_cases(*QUICK, "agent run", "agent credentials", "function runner", "secret watch")]
+)
+def test_command_works_with_one_endpoint_that_drops_its_first_two_connections(
+    servers: tuple, tmp_path: Path, command: str
+) -> None:
+    node, provider, _ = servers
+    counter = itertools.count()
+    with relay(node.port, is_cut=lambda: next(counter) < 2) as port:
+        balancer = f"https://127.0.0.1:{port}"
+        client = Client(node, provider, balancer, tmp_path)
+        client.endpoints["CONCLAVE_ENDPOINTS"] = client.variables["CONCLAVE_ENDPOINTS"] = balancer
+        assert COMMANDS[command](client)
+
+
 def test_a_list_of_nodes_works_as_a_flag_and_in_the_aws_variable(client: Client) -> None:
     nodes = client.endpoints["CONCLAVE_ENDPOINTS"]
     assert "leader" in client("cluster", "status", "--endpoint-url", nodes, CONCLAVE_ENDPOINTS="")
@@ -418,8 +438,8 @@ def test_status_names_each_node_if_all_are_dead(client: Client) -> None:
 class ScriptedNode(FakeCluster):
     """Records each request. `respond` gets its operation, and returns a status, or None to close the connection."""
 
-    def __init__(self, folder: Path, like: FakeCluster | None = None) -> None:
-        super().__init__(folder, like)
+    def __init__(self, folder: Path, like: FakeCluster | None = None, **options: Any) -> None:
+        super().__init__(folder, like, **options)
         self.respond: Callable[[str], int | None] = lambda _: 200
         self.bodies: dict[str, list[str]] = {}
 
@@ -467,3 +487,67 @@ def test_a_write_with_a_token_is_repeated_with_the_same_token(pair: tuple) -> No
     assert run_on(pair, "secret", "set", "db", "--generate").returncode == 0
     tokens = [json.loads(node.bodies["PutSecretValue"][0])["ClientRequestToken"] for node in (first, second)]
     assert tokens[0] == tokens[1]
+
+
+def test_a_read_gets_three_attempts_and_a_write_of_unknown_outcome_says_so(pair: tuple) -> None:
+    node = pair[0]
+    node.respond = lambda _: 503
+    assert run_on((node,), "secret", "get", "db").returncode != 0
+    assert len(node.bodies["GetSecretValue"]) == 3
+    statuses = iter([500, 503, 503])
+    node.respond = lambda operation: next(statuses) if operation == "PutSecretValue" else 200
+    assert "500" in refusal(run_on((node,), "secret", "set", "db", "--generate"))
+    assert len(set(node.bodies["PutSecretValue"])) == 1 and next(statuses, None) is None
+
+
+def test_a_write_of_unknown_outcome_says_so_after_another_node_has_refused_it(pair: tuple) -> None:
+    for node, status in zip(pair, (500, 503)):
+        node.respond = lambda operation, status=status: status if operation == "PutSecretValue" else 200
+    assert "500" in refusal(run_on(pair, "secret", "set", "db", "--generate"))
+
+
+def test_a_cluster_that_is_not_there_is_reported_within_seconds(client: Client) -> None:
+    started_at = time.monotonic()
+    client("secret", "get", "db", statuses=(1,), CONCLAVE_ENDPOINTS="")
+    assert time.monotonic() - started_at < 5
+
+
+def has_ipv6() -> bool:
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError:
+        return False
+    return True
+
+
+@pytest.mark.skipif(not can_change_hosts(), reason="needs a mount namespace")
+@pytest.mark.parametrize("fault", [503, *long_cases("closes", "hangs")])
+def test_a_read_tries_every_address_of_a_name(tmp_path: Path, fault: int | str) -> None:
+    """Whichever order the resolver chooses, only the fourth address that is tried works."""
+    (port,) = free_ports(1)
+    addresses = ["127.0.0.1", "127.0.0.2", "127.0.0.3", "::1" if has_ipv6() else "127.0.0.4"]
+    hosts = tmp_path / "hosts"
+    hosts.write_text("".join(f"{address} localhost\n" for address in addresses))
+    called: list[str] = []
+
+    def respond(node: ScriptedNode, address: str) -> int | None:
+        called.append(address)
+        if len(set(called)) == len(addresses):
+            return 200
+        if fault == "hangs" and len(called) == 1:
+            node.responsive.clear()
+        return None if fault == "closes" else 503
+
+    with ExitStack() as stack:
+        first = None
+        for address in addresses:
+            node = ScriptedNode(tmp_path, first, address=(address, port))
+            stack.callback(node.end)
+            node.respond = lambda _, node=node, address=address: respond(node, address)
+            first = first or node
+        key = {"AWS_ACCESS_KEY_ID": "AKIATEST", "AWS_SECRET_ACCESS_KEY": "test"}
+        command = [executable(), "secret", "restore", "db", "--endpoint-url", f"https://localhost:{port}"]
+        environment = plain_environment(**first.environment, **key)
+        done = subprocess.run([*with_hosts(hosts), *command], env=environment, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    assert sorted(called[: len(addresses)]) == sorted(addresses)

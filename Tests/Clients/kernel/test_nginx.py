@@ -12,6 +12,7 @@ import pytest
 from botocore.config import Config
 
 from harness.network import free_ports
+from support.balancers import NGINX_FRAME
 from support.certificates import Authority
 from support.debian import nginx_command
 from support.marks import LONG
@@ -21,19 +22,6 @@ from support.watch import Watcher, asking_for_heartbeats
 from support.wire import Connection, tls_context
 
 pytestmark = [pytest.mark.about("kernel"), LONG]
-
-# A single process keeps the test's user, who owns the files.
-FRAME = """
-master_process off;
-pid nginx.pid;
-error_log stderr warn;
-events {}
-http {
-    access_log off;
-    client_body_temp_path temp; proxy_temp_path temp; fastcgi_temp_path temp; uwsgi_temp_path temp; scgi_temp_path temp;
-    %s
-}
-"""
 
 
 @contextmanager
@@ -65,7 +53,7 @@ def test_nginx_of_the_manual_answers_every_call_while_a_machine_is_off(make_node
         }.items():
             assert printed in text
             text = text.replace(printed, local)
-        (tmp_path / "nginx.conf").write_text(FRAME % text)
+        (tmp_path / "nginx.conf").write_text(NGINX_FRAME % text)
         log = tmp_path / "nginx.log"
         with log.open("w") as output, subprocess.Popen(nginx_command(tmp_path), stderr=output) as nginx:
             try:

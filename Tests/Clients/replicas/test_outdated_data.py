@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import shutil
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -26,6 +27,7 @@ from support.standby import (
     wait_for_value,
 )
 from support.waiting import wait_for
+from support.watch import Watcher
 
 pytestmark = pytest.mark.about("replicas")
 
@@ -102,6 +104,10 @@ def test_returning_region_refuses_what_it_lost_until_it_rejoins(standby: Regions
             old.client(**stranger).get_secret_value(SecretId=name)
 
     old.client(**reader).create_secret(Name="dev/db", SecretString="own")
+    # An unhealthy node ends a wait early, but still answers for its own names.
+    started_at = time.monotonic()
+    assert Watcher(old, SecretIds=["dev/db"]).poll(WaitSeconds=20).json["Changes"] == []
+    assert time.monotonic() - started_at < 10
     ssm = old.client(service="ssm")
     ssm.put_parameter(Name="/dev/db", Value="own", Type="String")
     assert secret_value(old, "dev/db") == ssm.get_parameters_by_path(Path="/dev")["Parameters"][0]["Value"] == "own"

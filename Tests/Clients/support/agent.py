@@ -6,6 +6,7 @@ import json
 import os
 import shlex
 import signal
+import socket
 import ssl
 import stat
 import subprocess
@@ -37,7 +38,9 @@ print(session.get_credentials().method, session.client("secretsmanager").get_sec
 class FakeCluster:
     """Implements only what the agent needs: role sessions, and secret values for callers with a session."""
 
-    def __init__(self, folder: Path, like: FakeCluster | None = None) -> None:
+    def __init__(
+        self, folder: Path, like: FakeCluster | None = None, address: tuple[str, int] = ("127.0.0.1", 0)
+    ) -> None:
         """`like` is another node of the same cluster, whose CA and values this one shares."""
         self.authority: Authority = like.authority if like else Authority(folder)
         self.values: dict[tuple[str, str], dict] = like.values if like else {}
@@ -67,12 +70,13 @@ class FakeCluster:
                 pass
 
         class Server(ThreadingHTTPServer):
+            address_family = socket.AF_INET6 if ":" in address[0] else socket.AF_INET
             daemon_threads = True
 
             def handle_error(self, *_: Any) -> None:
                 pass  # The client disconnected.
 
-        self._server = Server(("127.0.0.1", 0), Handler)
+        self._server = Server(address, Handler)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(*self.authority.issue())
         self._server.socket = context.wrap_socket(self._server.socket, server_side=True, do_handshake_on_connect=False)

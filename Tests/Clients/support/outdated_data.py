@@ -32,6 +32,7 @@ def assert_unavailable(*calls: Callable[[], object]) -> None:
         with pytest.raises(ClientError, match="may be outdated") as refusal:
             call()
         assert refusal.value.response["ResponseMetadata"]["HTTPStatusCode"] == 503
+        assert refusal.value.response["ResponseMetadata"]["HTTPHeaders"]["connection"] == "close"
 
 
 def client_command(node: Node, *arguments: str, **variables: str) -> subprocess.CompletedProcess:
