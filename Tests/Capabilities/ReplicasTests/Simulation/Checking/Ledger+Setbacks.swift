@@ -34,6 +34,8 @@ extension Ledger {
             }
         }
         setbacks[cluster.name] = setback
+        // The lost history may have taken items over, whose replicas now have no primary.
+        recordFork(of: former)
     }
 
     /// Checks that a revert has a cause, and requires the operator's resume from now on.

@@ -112,7 +112,7 @@ final class Ledger {
         }
     }
 
-    private func recordFork(of cluster: SimulatedCluster) {
+    func recordFork(of cluster: SimulatedCluster) {
         forkedItems.formUnion(cluster.view.items.values.map(\.id) + [Self.accounts])
     }
 

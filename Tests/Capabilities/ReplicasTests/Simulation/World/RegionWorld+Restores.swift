@@ -65,6 +65,15 @@ extension RegionWorld {
         recovered.elect()
     }
 
+    /// Whether the cluster holds the evidence of a revert that another has yet to notice, and so must not lose it.
+    func isWitness(_ cluster: SimulatedCluster) throws -> Bool {
+        try network.production.contains { other in
+            guard case .olderDisks = other.origin, other !== cluster else { return false }
+            let received = try cluster.store.comparisons.checkpoint(.received, of: other.region)
+            return try other.store.comparisons.isAhead(received, of: cluster.region)
+        }
+    }
+
     /// Restarts the cluster from its last snapshot, if both other regions can show that: each must have received a
     /// later checkpoint of the same timeline.
     func revertToOlderDisks(_ cluster: SimulatedCluster) throws {

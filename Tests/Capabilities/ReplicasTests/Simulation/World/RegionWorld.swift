@@ -170,6 +170,7 @@ final class RegionWorld: @unchecked Sendable {
         let cluster = scheduler.pick(network.production)
         let other = otherRegion(than: cluster)
         switch scheduler.draw(0...299) {
+        case 31..<33 where try isWitness(cluster), 55..<61 where try isWitness(cluster): try callAsClient()
         case 0..<6 where features.contains(.elections): elect(in: cluster)
         case 6..<10 where features.contains(.cuts): cut(cluster.region, from: other)
         case 10..<16 where features.contains(.switchOvers): switchOver(preferringHome(to: cluster))
