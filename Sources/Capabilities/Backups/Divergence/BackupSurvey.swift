@@ -35,6 +35,9 @@ package struct BackupSurvey: Encodable, Sendable {
     ) async throws {
         var record = RecoveryRecord(
             isSalvage: isSalvage, recoveredAt: now, committedIndex: fork.committedIndex, backup: nil)
+        if fork.lastIndex > fork.committedIndex {
+            record.uncommittedEnd = TimelinePosition(timeline: fork.timeline, index: fork.lastIndex)
+        }
         let backups = try store.backups.record()
         let settings = Result {
             try BackupSettings(
@@ -110,7 +113,8 @@ package struct BackupSurvey: Encodable, Sendable {
             "The backup series \(newer.series) is newer than this node"
                 + (newer.problem.map { ", and cannot be compared fully: \($0)" } ?? "") + ".\n" + newer.lost.text()
                 + "\nTo keep these changes, restore that series instead:\n  \(newer.restoreCommand)\n"
-                + "With this node, the cluster serves old values and accepts revoked access keys. It reports "
+                + "Then keep all old nodes stopped: they would serve clients beside the restored cluster.\n"
+                + "\nIf you go on with this node instead, the cluster serves old values and accepts revoked access keys. It reports "
                 + "cluster-reverted until you run 'conclave operator resume'.\n"
         }
     }

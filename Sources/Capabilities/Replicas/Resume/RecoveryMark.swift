@@ -59,8 +59,20 @@ extension RecoveryQueries {
         if let mark = try store.get(RecoveryMark.key(of: number), in: txn), mark.changeIndex == changeIndex {
             return .replaceable(recoveredAt: mark.position == .unknown ? nil : mark.position)
         }
-        guard changeIndex <= (try store.timeline(in: txn).forkIndex(from: position.timeline)) else { return .protected }
+        guard changeIndex <= (try lastIndex(precedingReplicaAt: position, in: txn)) else { return .protected }
         return .replaceable(recoveredAt: nil)
+    }
+
+    /// Returns the last entry here whose change a replica at that position may replace. That is the fork, or after
+    /// `conclave cluster recover` also the survivor's uncommitted entries, as far as the replica has got.
+    package func lastIndex(
+        precedingReplicaAt position: TimelinePosition, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> UInt64 {
+        let fork = try store.timeline(in: txn).forkIndex(from: position.timeline)
+        guard let record = try store.recoveryRecord(in: txn), record.committedIndex == fork,
+            let end = record.uncommittedEnd, end.timeline == position.timeline, position.index != .max
+        else { return fork }
+        return max(fork, min(end.index, position.index))
     }
 
     /// Finds the item with the resource's name, whatever its suffix.

@@ -76,9 +76,8 @@ extension RecoveryQueries {
         let position = difference.position ?? .unknown
         let timeline = try store.timeline(in: txn)
         guard let number = try lastChange(of: resource, in: txn)?.number else {
-            return removals.allSatisfy {
-                $0.resource.kind != resource.kind || $0.logIndex <= timeline.forkIndex(from: position.timeline)
-            }
+            let sharedIndex = try lastIndex(precedingReplicaAt: position, in: txn)
+            return removals.allSatisfy { $0.resource.kind != resource.kind || $0.logIndex <= sharedIndex }
         }
         guard try restoredState(of: resource, forReplicaAt: position, in: txn) != .protected else { return false }
         if position.index != .max, timeline.descends(from: position.timeline) { return !timeline.includes(position) }

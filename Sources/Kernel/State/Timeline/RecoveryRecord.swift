@@ -47,6 +47,9 @@ package struct RecoveryRecord: Equatable, Sendable {
     package var backup: FormerBackup?
     /// Whether the ``RevertRecord`` is a result of this recovery.
     package var hasFoundLoss = false
+    /// The survivor's last entry, if that follows ``committedIndex``. Each entry between the two is either in the former
+    /// history, or was never acknowledged.
+    package var uncommittedEnd: TimelinePosition?
 
     package init(isSalvage: Bool, recoveredAt: Timestamp, committedIndex: UInt64, backup: FormerBackup?) {
         self.isSalvage = isSalvage
@@ -70,6 +73,7 @@ extension RecoveryRecord: SingleRow {
             isSalvage: try reader.flag(), recoveredAt: try reader.read(), committedIndex: try reader.number(),
             backup: try reader.read())
         hasFoundLoss = try reader.flag()
+        uncommittedEnd = try reader.flag() ? try reader.timelinePosition() : nil
     }
 
     package func write(to bytes: inout [UInt8]) {
@@ -79,6 +83,7 @@ extension RecoveryRecord: SingleRow {
         bytes.write(committedIndex)
         bytes.write(backup)
         bytes.write(hasFoundLoss)
+        bytes.write(optional: uncommittedEnd) { $0.write($1) }
     }
 }
 

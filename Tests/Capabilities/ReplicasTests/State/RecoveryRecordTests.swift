@@ -1,4 +1,5 @@
 import ByteCodec
+import LMDB
 import Testing
 
 @testable import Replicas
@@ -123,6 +124,20 @@ struct RecoveryRecordTests {
         #expect(try store.revert() == nil)
     }
 
+    @Test("a replica replaces the survivor's uncommitted entries only as far as it has got")
+    func uncommittedEntries() throws {
+        var record = Self.record
+        record.uncommittedEnd = TimelinePosition(timeline: .founding, index: 4)
+        try cluster.fixture.apply(Command(TimelineCommand.forkAfterRecovery(commitIndex: 2)))
+        try apply(.begin(record))
+        func lastIndex(_ index: UInt64, on timeline: TimelineID = .founding) throws -> UInt64 {
+            let position = TimelinePosition(timeline: timeline, index: index)
+            return try store.environment.read { try store.recovery.lastIndex(precedingReplicaAt: position, in: $0) }
+        }
+        #expect(try [1, 3, 4, 9, .max].map { try lastIndex($0) } == [2, 3, 4, 4, 2])
+        #expect(try lastIndex(9, on: TimelineID(rawValue: 7)) == 2)
+    }
+
     @Test("the row and the commands keep their bytes")
     func encodings() throws {
         func number(_ value: UInt8) -> [UInt8] { [0, 0, 0, 0, 0, 0, 0, value] }
@@ -132,13 +147,18 @@ struct RecoveryRecordTests {
         compared.backup?.seriesStart = nil
         compared.backup?.lastSnapshotAt = Self.time(7)
         compared.backup?.comparedUntil = Self.time(8)
+        compared.uncommittedEnd = TimelinePosition(timeline: TimelineID(rawValue: 3), index: 4)
+        let end = bytes(number(3), number(4))
         var withoutBackup = Self.record
         withoutBackup.backup = nil
         let fork = bytes(number(3), number(2), number(4), number(5))
         let rows: [(RecoveryRecord, [UInt8])] = [
-            (Self.record, bytes([1, 0], number(1), number(2), [1], fork, [1], number(6), [0, 0, 0])),
-            (compared, bytes([1, 1], number(1), number(2), [1], fork, [0, 1], number(7), [1], number(8), [1])),
-            (withoutBackup, bytes([1, 0], number(1), number(2), [0, 0])),
+            (Self.record, bytes([1, 0], number(1), number(2), [1], fork, [1], number(6), [0, 0, 0, 0])),
+            (
+                compared,
+                bytes([1, 1], number(1), number(2), [1], fork, [0, 1], number(7), [1], number(8), [1, 1], end)
+            ),
+            (withoutBackup, bytes([1, 0], number(1), number(2), [0, 0, 0])),
         ]
         for (record, expected) in rows {
             #expect(record.encoded == expected)

@@ -77,6 +77,12 @@ extension SharedAccountQueries {
         }
         guard let version, try !includes(version, of: account, in: txn) else { return false }
         guard local.region == store.scope.region else { return true }
+        // A survivor's uncommitted entries may go further than the version, and may have been acknowledged.
+        if try store.recoveryRecord(in: txn) != nil, version.region == local.region,
+            version.position.timeline == local.position.timeline, version.position.index < local.position.index
+        {
+            return false
+        }
         // A change on a timeline that forked from the version's is not part of that version.
         let laterAncestors = timeline.ancestors.map(\.timeline).drop {
             version.region != store.scope.region || $0 != version.position.timeline
