@@ -18,7 +18,7 @@ from support.findings import findings_with_code, run_advice, status, wait_for_fi
 from support.marks import LONG
 from support.metrics import metrics
 from support.node import Node
-from support.outdated_data import copy_secret, health, wait_for_health
+from support.outdated_data import client_command, copy_secret, health, wait_for_health
 from support.release import previous_executable
 from support.snapshots import schedule, wait_until_shipped
 from support.standby import secret_value, wait_for_value
@@ -121,12 +121,12 @@ def rescue(old: Node, recovered: Node, scene: Scene) -> None:
     wait_for_no_finding(recovered, RETURNED)
 
 
-def wait_for_more_notices(survivor: Node) -> None:
+def wait_for_more_notices(node: Node) -> None:
     def count() -> int:
-        return survivor.log.read_text().count("other side of a recovery")
+        return node.log.read_text().count("other side of a recovery")
 
     before = count()
-    wait_for(lambda: count() >= before + 2, 30, "the former members to dial again")
+    wait_for(lambda: count() >= before + 2, 30, "the other side to dial again")
 
 
 def test_majority_that_returns_is_superseded_and_keeps_its_data(scene: Scene) -> None:
@@ -185,8 +185,11 @@ def test_nodes_that_return_one_after_the_other_form_their_majority(scene: Scene)
 
 
 @LONG
-def test_lone_node_with_the_last_copy_of_a_write_is_rescued(scene: Scene) -> None:
+@pytest.mark.parametrize("has_moved", [False, True])
+def test_lone_node_with_the_last_copy_of_a_write_is_rescued(scene: Scene, has_moved: bool) -> None:
     survivor, second, third = three_nodes(scene)
+    if has_moved:
+        survivor.peer_address = scene.addresses[-1]
     lose_and_recover(survivor, second, third)
     restart(second)
     (command,) = re.findall(r"'conclave (cluster [^']+)'", wait_for_text(survivor, RETURNED, "no majority")["advice"])
@@ -271,6 +274,12 @@ def test_majority_serves_again_if_the_recovery_was_the_mistake(scene: Scene, is_
     assert "still answers" in refusal(second, *resume)
 
     survivor.kill()
+    assert "LOST here" in command_output(second, "operator", "resume", "--dry-run")
+    assert "--accept-data-loss" in refusal(second, "operator", "resume", "--yes")
+    assert "stays superseded" in refusal(second, "rotation", "resume")
+    if is_paired:
+        refusal(second, "region", "resume", scene.away.region)
+    assert_refuses_clients(second)
     if is_paired:
         (override,) = re.findall(r"'conclave (region resume \S+ --accept-timeline \w+)'", refusal(second, *resume))
         command_output(scene.away, *override.split())
@@ -284,6 +293,17 @@ def test_majority_serves_again_if_the_recovery_was_the_mistake(scene: Scene, is_
     restart(survivor)
     wait_for_text(survivor, RETURNED, "SERVES CLIENTS")
     put(second, "still serves")
+    if is_paired:
+        return
+    wait_for_text(survivor, RETURNED, "Nodes 2, 3")
+    command_output(survivor, *resume)
+    wait_for_text(survivor, RETURNED, "SERVES CLIENTS")
+
+    # A later recovery of the resumed cluster is an ordinary one.
+    for node in (survivor, second, third):
+        node.kill()
+    assert "stays superseded" not in command_output(third, "cluster", "recover", "--accept-data-loss")
+    put(third.start(), "recovered")
 
 
 @LONG
@@ -392,6 +412,16 @@ def test_rehearsal_on_a_clone_of_one_node_supersedes_nobody(scene: Scene) -> Non
     wait_for_text(clone, RETURNED, "SERVES CLIENTS")
     put(second, "still serves")
 
+    restart(cloned)
+    for node in (second, third):
+        wait_for(lambda node=node: "clone is ignored" in node.log.read_text(), 30, "the clone to be recognized")
+    cloned.kill()
+    newcomer = join(scene, clone)
+    command_output(newcomer, "cluster", "remove", "--node", "1")
+    assert clone.process.wait(60) == 0
+    wait_for_more_notices(second)
+    put(second, "serves while the cloned node is down")
+
 
 @LONG
 def test_restored_copy_of_a_recovered_cluster_has_no_former_members(scene: Scene) -> None:
@@ -428,6 +458,8 @@ def test_former_members_of_the_last_release_keep_running_and_are_fenced_once_upg
     restart(second)
     assert_refuses_clients(second)
     wait_for_text(second, SUPERSEDED, "on each node")
+    with pytest.raises(ClientError, match="superseded"):
+        second.client(service="kms").create_key()
     for node in (second, third):
         command_output(node, "operator", "resume", "--accept-data-loss")
         wait_for_health(node, 200)
@@ -445,3 +477,25 @@ def test_majority_outlives_a_survivor_of_the_last_release(scene: Scene) -> None:
         wait_for_text(node, SUPERSEDED, "stale reads")
         assert_refuses_clients(node)
     assert secret_value(second, "late", is_stale=True) == "only here"
+
+
+@LONG
+def test_a_folder_and_a_changed_secret_are_rescued_as_the_copy_advises(scene: Scene) -> None:
+    survivor, second, third = three_nodes(scene)
+    survivor.client().create_secret(Name="prod/changed", SecretString="old")
+    survivor.kill()
+    second.client().put_secret_value(SecretId="prod/changed", SecretString="new")
+    second.client().create_secret(Name="prod/late", SecretString="only here")
+    for node in (second, third):
+        node.kill()
+    recover(survivor)
+    for node in (second, third):
+        restart(node)
+    wait_for_text(survivor, RETURNED, "It is superseded")
+    wait_for_finding(second, SUPERSEDED)
+
+    with pytest.raises(AssertionError, match="Copy each different secret to another name"):
+        copy_secret(second, survivor, "prod/", "prod/")
+    copy_secret(second, survivor, "prod/changed", "rescued")
+    client_command(survivor, "secret", "copy", "rescued", "prod/changed", "--overwrite")
+    assert [secret_value(survivor, name) for name in ("prod/late", "prod/changed")] == ["only here", "new"]

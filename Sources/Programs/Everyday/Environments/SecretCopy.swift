@@ -70,6 +70,11 @@ struct SecretCopy: AsyncParsableCommand {
             }
             await printDenials(in: report, from, to)
             let results = Set(report.entries.map(\.result))
+            if results.contains(.different), options.isSourceOutdated {
+                FileHandles.printToStandardError(
+                    "Warning: --overwrite takes nothing from a replaced cluster. Copy each different secret to another "
+                        + "name, check it, and then copy that over the original, within TO's cluster.")
+            }
             return results.contains(.refused) ? 2 : results.contains(.different) ? 1 : 0
         }
     }
@@ -115,6 +120,8 @@ struct SecretCopy: AsyncParsableCommand {
     /// Two profiles may lead to the same account. An ARN ends with random characters, so it shows whether they do.
     private func isSameAccount(_ sourceSecret: SecretMetadata, _ to: SecretLocation) async throws -> Bool {
         guard options.fromProfile != options.toProfile else { return true }
+        // A successor has the same ARNs.
+        guard !options.isSourceOutdated else { return false }
         var secret = SingleSecretClient(id: sourceSecret.name, client: to.client)
         return try await secret.send("DescribeSecret").json?["ARN"]?.text == sourceSecret.arn
     }

@@ -121,6 +121,9 @@ struct TwoClusterOptions: ParsableArguments {
 
     private static let hasWarnedOfOutdatedSource = Atomic(false)
 
+    /// Whether a read has shown that another cluster has replaced FROM's.
+    var isSourceOutdated: Bool { Self.hasWarnedOfOutdatedSource.load(ordering: .relaxed) }
+
     @Sendable private static func warnOfOutdatedSource() {
         guard !hasWarnedOfOutdatedSource.exchange(true, ordering: .relaxed) else { return }
         FileHandles.printToStandardError(
