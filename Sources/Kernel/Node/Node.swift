@@ -184,6 +184,10 @@ package final class Node: ReplicatedLog {
             return nil
         }
         guard store.isTrusted else { return refuse(.stateUntrusted) }
+        if let refusal = mutation.refusalIfFenced(in: store) {
+            completion(.success(refusal))
+            return nil
+        }
         let needsReserve = isAnyDiskLow
         if needsReserve, mutation.command.lowDiskExemption == nil { return refuse(.diskFull) }
         var mutation = mutation

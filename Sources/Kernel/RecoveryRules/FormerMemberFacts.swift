@@ -67,7 +67,7 @@ package struct FormerMemberFacts: Equatable, Sendable {
 
     package var nextStep: Step {
         guard progress == .none, notice != .givenUpByInactiveCluster else { return .carryOn }
-        // No majority counts a node that was removed through its log, so this proves a recovery.
+        // A properly removed node cannot reach a majority, so this proves a recovery.
         if quorum == .proven { return .stepDown }
         guard hasWaited else { return .wait }
         return notice == .givenUp && (mayHaveOwnChanges || quorum == .linked) ? .wait : .exit
@@ -94,19 +94,24 @@ package struct ReturnedMemberFacts: Equatable, Sendable {
     package var reported: FormerMemberCondition
     /// The node's last stored report.
     package var stored: FormerMemberCondition?
+    package var isStoredAcknowledged: Bool
     /// Whether the operator has acknowledged a superseded majority of the same recovery. It had every committed entry.
     package var isMajorityAcknowledged: Bool
 
-    package init(reported: FormerMemberCondition, stored: FormerMemberCondition?, isMajorityAcknowledged: Bool) {
+    package init(
+        reported: FormerMemberCondition, stored: FormerMemberCondition?, isStoredAcknowledged: Bool,
+        isMajorityAcknowledged: Bool
+    ) {
         self.reported = reported
         self.stored = stored
+        self.isStoredAcknowledged = isStoredAcknowledged
         self.isMajorityAcknowledged = isMajorityAcknowledged
     }
 
     package var nextStep: Step {
-        if reported == stored { return .ignore }
         // A node that serves, or may serve, gets changes that no acknowledgement covers.
         let mayHaveServed = [reported, stored].contains { $0 == .serving || $0 == .unknown }
+        if reported == stored { return mayHaveServed && isStoredAcknowledged ? .report : .ignore }
         return isMajorityAcknowledged && !mayHaveServed ? .recordAsAcknowledged : .report
     }
 }

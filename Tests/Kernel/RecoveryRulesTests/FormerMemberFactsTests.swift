@@ -62,11 +62,14 @@ struct FormerMemberFactsTests {
     }
 }
 
-/// Checks each rule on all 40 combinations of the recovered cluster's facts.
+/// Checks each rule on all 80 combinations of the recovered cluster's facts.
 struct ReturnedMemberFactsTests {
     static let all: [ReturnedMemberFacts] = FormerMemberCondition.allCases.flatMap { reported in
         ([nil] + FormerMemberCondition.allCases).flatMap { stored in
-            [false, true].map { ReturnedMemberFacts(reported: reported, stored: stored, isMajorityAcknowledged: $0) }
+            [(false, false), (false, true), (true, false), (true, true)].map {
+                ReturnedMemberFacts(
+                    reported: reported, stored: stored, isStoredAcknowledged: $0, isMajorityAcknowledged: $1)
+            }
         }
     }
 
@@ -74,8 +77,12 @@ struct ReturnedMemberFactsTests {
         Set(Self.all.filter(condition).map(\.nextStep))
     }
 
-    @Test func onlyARepeatedReportIsIgnored() {
-        for facts in Self.all { #expect((facts.nextStep == .ignore) == (facts.reported == facts.stored), "\(facts)") }
+    @Test func aRepeatedReportIsIgnoredUnlessTheNodeMayHaveServedSinceItsAcknowledgement() {
+        #expect(!steps { $0.reported != $0.stored }.contains(.ignore))
+        for facts in Self.all where facts.reported == facts.stored {
+            let isNews = facts.isStoredAcknowledged && [.serving, .unknown].contains(facts.reported)
+            #expect(facts.nextStep == (isNews ? .report : .ignore), "\(facts)")
+        }
     }
 
     @Test func newsIsReportedUnlessAnAcknowledgedMajorityCoversIt() {

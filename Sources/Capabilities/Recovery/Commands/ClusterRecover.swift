@@ -77,7 +77,7 @@ package struct ClusterRecover<Main: Program>: AsyncParsableCommand, NodeFilesCom
         }
         let refounding = Refounding(data)
         let survey = try refounding.survey()
-        let departed = try RecoveryFile.read(for: data.settings).dismissingSurvivor
+        let departed = try RecoveryFile.read(for: data.settings).dismissingSurvivor(in: store)
         let otherVoters = try data.store.nodes().filter {
             $0.id != identity.node && $0.id != departed && survey.membership.isVoter($0.id)
         }

@@ -27,7 +27,11 @@ extension ResumePlan {
         if isReverted == true, regions.contains(where: { $0.state == .unreachable }) {
             text += "The values and revocations of a region that does not answer stay missing here.\n"
         }
-        if isCopy {
+        if overrulesRecovery == true {
+            text += "This cluster will take its place back from the one that 'conclave cluster recover' made. That "
+            text += "one's writes and revocations are LOST here, unless this plan lists them as taken from a region. "
+            text += "Save a snapshot of it, and stop all its nodes first: otherwise both serve clients.\n"
+        } else if isCopy {
             text +=
                 isRecovered == true
                 ? "Go on only if the other old nodes are gone, stopped or superseded: "

@@ -53,6 +53,8 @@ package struct ResumePlan: Codable, Sendable {
     /// Whether the cluster stops waiting for its backup from before a recovery.
     var givesUpBackup: Bool?
     var formerMembers: FormerMembers?
+    /// Whether this cluster takes its place back from one that `conclave cluster recover` made of its node.
+    var overrulesRecovery: Bool?
     var clockJump: ClockJumpPlan?
     /// The regions that are still paused after the plan was carried out; nil before.
     package var heldRegions: [String]?
@@ -66,7 +68,8 @@ package struct ResumePlan: Codable, Sendable {
             isReverted == true ? .restart : givesUpBackup == true ? .lostMajority : .restore
         return RecoveryFacts(
             cause, .resuming, backup: backupEvidence, regions: regionEvidence,
-            formerMembers: formerMembers.map { $0.isMajority ? .rival : .newer } ?? .nothingNewer
+            formerMembers: overrulesRecovery == true
+                ? .rival : formerMembers.map { $0.isMajority ? .rival : .newer } ?? .nothingNewer
         ).nextStep == .requireConsent
     }
 
@@ -86,7 +89,11 @@ package struct ResumePlan: Codable, Sendable {
     /// What the operator vouches for.
     var condition: String {
         var clauses: [String] = []
-        if resumesCluster, isRecovered != true { clauses.append("the original is gone for good") }
+        if overrulesRecovery == true {
+            clauses.append("the recovered cluster is stopped for good")
+        } else if resumesCluster, isRecovered != true {
+            clauses.append("the original is gone for good")
+        }
         if isRecovered == true { clauses.append("you accept the losses that the plan lists") }
         if formerMembers != nil { clauses.append("the former members' writes and revocations are repeated here") }
         if givesUpBackup == true { clauses.append("the backup is lost for good") }
@@ -112,6 +119,7 @@ package struct ResumePlan: Codable, Sendable {
             bytes.write(newerBackup.problem == nil)
         }
         if let formerMembers { bytes.write(formerMembers.rescue) }
+        if overrulesRecovery == true { bytes.write("overrulesRecovery") }
         if let givesUpBackup { bytes.write(givesUpBackup) }
         return SHA256.hash(bytes.span.bytes).planID
     }

@@ -10,6 +10,7 @@ struct RecoveryResumer {
     private let handle: StateHandle
     private let record: RecoveryRecord?
     private let returnedMembers: ReturnedMembers?
+    private let isGivenUp: Bool
 
     /// Waits for the first comparison with the backup, which may make the cluster a reverted one.
     init(_ localCluster: LocalClusterContext, check: RecoveryCheck) async throws {
@@ -21,6 +22,7 @@ struct RecoveryResumer {
         }
         record = try store.recoveryRecord()
         returnedMembers = try store.returnedMembers()
+        isGivenUp = try localCluster.isGivenUp()
     }
 
     /// - Parameter offersDecisions: False for a command of release 0.12.0, which would not show them.
@@ -28,6 +30,7 @@ struct RecoveryResumer {
         if record?.hasFoundLoss == true { plan.isRecovered = true }
         if record?.isBackupUncompared == true { plan.hasUncomparedBackup = true }
         guard offersDecisions else { return }
+        if isGivenUp { plan.overrulesRecovery = true }
         plan.formerMembers = returnedMembers.map { ResumePlan.FormerMembers($0) }
         // While there is other work, the operator may have come for that, and the check goes on.
         if plan.hasUncomparedBackup == true, !plan.hasChanges { plan.givesUpBackup = true }

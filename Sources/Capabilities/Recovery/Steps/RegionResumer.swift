@@ -89,7 +89,7 @@ package struct RegionResumer: Sendable {
     /// Records the operator's word that the original is gone. Resumes nothing.
     ///
     /// - Throws: ``CommandFailure`` if a region refuses the succession.
-    func declareSuccession() async throws {
+    func declareSuccession(overrulesRecovery: Bool = false) async throws {
         let store = localCluster.store
         let regions = try await heldRegions()
         let isActive = try store.timeline().isActive
@@ -98,7 +98,7 @@ package struct RegionResumer: Sendable {
         if !isActive, try store.level() >= .v0_11 {
             for region in regions { try await propose(.hold(region: region, .awaitingOperator(problem: nil))) }
         }
-        try await localCluster.declareSuccession(on: group)
+        try await localCluster.declareSuccession(on: group, overrulesRecovery: overrulesRecovery)
     }
 
     private func heldRegions() async throws -> [String] {
@@ -154,7 +154,7 @@ package struct RegionResumer: Sendable {
 
     private func execute(_ plan: ResumePlan, _ policy: ResumeHold.Policy) async throws -> ResumePlan {
         let store = localCluster.store
-        try await declareSuccession()
+        try await declareSuccession(overrulesRecovery: plan.overrulesRecovery == true)
         var result = plan
         result.heldRegions = []
         // Resumes one region at a time, so that each comparison sees what was taken from the previous regions.

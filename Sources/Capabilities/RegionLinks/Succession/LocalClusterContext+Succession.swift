@@ -19,12 +19,15 @@ extension LocalClusterContext {
     /// Makes a copy or a superseded cluster the successor, and asks each paired region to accept it. Ends no pause, and
     /// is safe to repeat. Does nothing below `FeatureLevel.v0_11`.
     ///
+    /// - Parameter overrulesRecovery: Whether the operator has confirmed a plan that undoes a `cluster recover`.
     /// - Returns: The regions that have given no verdict. Each may still refuse later.
     /// - Throws: ``CommandFailure`` if a region accepts another cluster. The succession is then undone.
     @discardableResult
-    package func declareSuccession(on group: any EventLoopGroup) async throws -> [String] {
+    package func declareSuccession(on group: any EventLoopGroup, overrulesRecovery: Bool = false) async throws
+        -> [String]
+    {
         try await handle.catchUp()
-        try await overruleRecovery()
+        try await overruleRecovery(isConfirmed: overrulesRecovery)
         guard try store.level() >= .v0_11 else { return [] }
         let before = try store.timeline()
         if before.role == .superseded, let name = before.rejectedBy,

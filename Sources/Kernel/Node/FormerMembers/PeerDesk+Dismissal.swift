@@ -35,6 +35,7 @@ extension PeerDesk {
     func refused(by peer: NodeID, _ end: LinkEnd, note: [UInt8]) {
         if end == .givenUp, let notice = RecoveryNote(received: note)?.notice { return receive(notice, from: peer) }
         guard end == .removed else { return }
+        // An earlier release's survivor repeats this word. Any other peer's word is about a later removal.
         if peer == recovery.file.dismissal?.notice.recovery.survivor {
             return store.recoveryContact.update { $0.claimedAt = .now }
         }
@@ -44,11 +45,15 @@ extension PeerDesk {
 
     func receive(_ notice: RecoveryNote.Notice, from peer: NodeID) {
         guard !nodes.contains(where: { $0.id == peer && $0.state != .active }) else { return }
-        // A node that knows of the removals is on the recovered side. A survivor that is still linked was cloned.
-        guard !nodes.contains(where: notice.recovery.gaveUp),
-            transport.statistics()[notice.recovery.survivor]?.isUp != true
-        else { return }
+        // A node that knows of the removals is on the recovered side.
+        guard !nodes.contains(where: notice.recovery.gaveUp), !isOfClone(notice.recovery) else { return }
         if notice.claimsPlace { store.recoveryContact.update { $0.claimedAt = .now } }
+        if notice.isProvisional {
+            guard notice.claimsPlace, recovery.file.dismissal == nil, !node.passesBarrier else { return }
+            updateRecoveryFile { $0.dismissal = .init(notice: notice, informant: peer) }
+            recovery.dismissal.comparison = nil
+            return followDismissal()
+        }
         if recovery.file.dismissal?.notice.recovery.time == notice.recovery.time {
             updateRecoveryFile { $0.dismissal?.notice = notice }
         } else {
@@ -65,11 +70,27 @@ extension PeerDesk {
         followDismissal()
     }
 
+    /// A survivor that is still linked was cloned, or its link has not timed out yet. If it answers, the recovery is
+    /// rejected for good, so that it does not count while the real node restarts.
+    private func isOfClone(_ made: MajorityRecovery) -> Bool {
+        if recovery.file.clonedRecoveries.contains(made.time) { return true }
+        guard transport.statistics()[made.survivor]?.isUp == true else { return false }
+        sendRequest(made.survivor, .findings, ByteBuffer()).assumeIsolated().whenSuccess { [self] _ in
+            guard !recovery.file.clonedRecoveries.contains(made.time) else { return }
+            logger.warning("a recovery of a clone is ignored", metadata: ["node": "\(made.survivor)"])
+            updateRecoveryFile {
+                $0.clonedRecoveries = ($0.clonedRecoveries + [made.time]).suffix(FormerMembersRow.countMax)
+            }
+        }
+        return true
+    }
+
     /// Of two recoveries, the node follows the one that can still supersede its cluster.
     private func replacesStoredNotice(_ notice: RecoveryNote.Notice) -> Bool {
         guard let facts = dismissalFacts else { return true }
         return notice.claimsPlace && !recovery.row.steppedDownFor.contains(notice.recovery.time)
-            && (facts.notice == .givenUpByInactiveCluster || facts.progress == .overruled)
+            && (facts.notice == .givenUpByInactiveCluster || facts.progress == .overruled
+                || recovery.file.dismissal?.notice.isProvisional == true && facts.quorum != .proven)
     }
 
     // MARK: After a recovery
@@ -97,13 +118,13 @@ extension PeerDesk {
 
     func followDismissal() {
         guard let survivor = recovery.file.dismissal?.notice.recovery.survivor else { return }
-        if store.recoveryContact.facts.isOverruleRequested {
+        if store.recoveryContact.facts.isOverruleRequested || dismissalFacts?.progress == .overruled {
             updateRecoveryFile { $0.dismissal?.isOverruled = true }
         }
         guard let facts = dismissalFacts, let stored = recovery.file.dismissal else { return }
         let step = facts.nextStep
         store.recoveryContact.update {
-            $0.survivor = step != .carryOn || facts.progress == .steppedDown ? survivor : nil
+            $0.survivor = step != .carryOn || facts.progress == .steppedDown && !stored.isOverruled ? survivor : nil
             $0.hasMajority = facts.condition == .superseded
             $0.firstOwnChangeAt = stored.firstOwnChangeAt
         }
@@ -131,15 +152,19 @@ extension PeerDesk {
         }.assumeIsolated().whenComplete { [self] result in
             recovery.dismissal.isConfirming = false
             // Error ignored: the next beat tries again.
-            guard let isTrusted = try? result.get(), recovery.file.dismissal?.informant == stored.informant else {
-                return
+            guard let isTrusted = try? result.get(), recovery.file.dismissal?.notice == stored.notice else { return }
+            if isTrusted, !stored.notice.isProvisional {
+                return updateRecoveryFile { $0.dismissal?.hasMajority = true }
             }
-            if isTrusted { return updateRecoveryFile { $0.dismissal?.hasMajority = true } }
-            logger.warning(
-                "a removed node's notice of a recovery is ignored", metadata: ["node": "\(stored.informant)"])
+            // The informant's next notice may come before the next beat.
+            refreshRegistryIfRunning()
+            recovery.dismissal.heardAt = nil
             updateRecoveryFile { $0.dismissal = nil }
             store.recoveryContact.update { ($0.survivor, $0.claimedAt) = (nil, nil) }
             store.servingCache.isFenced = false
+            logger.warning(
+                "a notice of a recovery is ignored, since its sender was removed, or may be a clone",
+                metadata: ["node": "\(stored.informant)"])
         }
     }
 
@@ -185,7 +210,7 @@ extension PeerDesk {
         case .carryOn, .wait: lookForMajority()
         case .stepDown:
             recovery.dismissal.removal = nil
-            // The survivor's time of joining stands for that of the recovery, since it is the same on every node.
+            // The time of the recovery is unknown, so the survivor's join time is its ID.
             let time = nodes.first { $0.id == removal.peer }?.addedAt ?? Timestamp(millisecondsSince1970: 0)
             let unknown = MajorityRecovery(
                 time: time, survivor: removal.peer, timeline: recovery.timeline.id,

@@ -53,8 +53,9 @@ extension PeerDesk {
         // The caller gains nothing by this, since a member could send any log entry.
         if let notice = note.notice, standing(of: peer, certificate) == .member { receive(notice, from: peer) }
         var answer = recoveryNote
-        if recovery.file.dismissal == nil, node.passesBarrier {
-            answer.condition = recovery.timeline.role == .superseded ? .superseded : .serving
+        if recovery.file.dismissal == nil {
+            let isSuperseded = recovery.timeline.role == .superseded
+            answer.condition = isSuperseded ? .superseded : node.passesBarrier ? .serving : .alone
         }
         return answer.encoded
     }

@@ -80,9 +80,10 @@ extension PeerDesk {
         guard node.board.facts.role == .leader, !recovery.isCalling, let made = recoveries.last,
             recovery.timeline.role != .superseded, node.clock.now < made.time.adding(days: Self.callDays)
         else { return }
-        // Only the node at the survivor's old address gives notice while the survivor is a member, so that a rehearsal
-        // on a clone of it supersedes nobody.
-        var call = active.contains { $0.id == made.survivor } ? RecoveryNote() : notice(of: made)
+        var call = notice(of: made)
+        // Only the node at the survivor's old address binds a majority while the survivor is a member, so that a
+        // rehearsal on a clone of it supersedes nobody.
+        call.notice?.isProvisional = active.contains { $0.id == made.survivor }
         call.isCall = true
         let called = nodes.filter { record in
             made.gaveUp(record) && !isDialling(record.id) && !active.contains { $0.peerAddress == record.peerAddress }

@@ -2,11 +2,11 @@ package import ByteCodec
 internal import Crypto
 internal import Keyring
 package import Raft
-internal import State
+package import State
 
 /// What one node knows of a `cluster recover`, and its log may not: the log needs a majority, and level `v0_13`.
 ///
-///     magic | node (8) | recoveries | optional dismissal | SHA-256 of all that
+///     magic | node (8) | recoveries | optional dismissal | cloned recoveries | SHA-256 of all that
 package struct RecoveryFile: Equatable, Sendable {
     /// The notice that this node has received, and what has become of it.
     struct Dismissal: Equatable {
@@ -15,7 +15,7 @@ package struct RecoveryFile: Equatable, Sendable {
         var informant: NodeID
         /// Whether this node has caught up with a majority since, which had not removed the informant.
         var hasMajority = false
-        /// Whether the operator has resumed the cluster on this node since.
+        /// Whether the operator has resumed the cluster since.
         var isOverruled = false
         /// Kept here, since the log that shows it may be compacted.
         var firstOwnChangeAt: Timestamp?
@@ -27,9 +27,17 @@ package struct RecoveryFile: Equatable, Sendable {
     /// The recoveries that this node has survived.
     var recoveries: [MajorityRecovery] = []
     var dismissal: Dismissal?
+    /// The times of the recoveries that were run on a clone, since their survivor still answered as a member.
+    var clonedRecoveries: [Timestamp] = []
 
-    /// The survivor of the recovery that gave this node up. It answers, but no longer as a member of this cluster.
-    package var dismissingSurvivor: NodeID? { dismissal.flatMap { $0.isOverruled ? nil : $0.notice.recovery.survivor } }
+    /// Returns the survivor of the recovery for which this node refuses clients; nil if there is none, or its cluster
+    /// was resumed since.
+    package func dismissingSurvivor(in store: StateStore) throws -> NodeID? {
+        guard let dismissal, !dismissal.isOverruled else { return nil }
+        let hasSteppedDown = try store.formerMembers().steppedDownFor.contains(dismissal.notice.recovery.time)
+        let isInForce = try hasSteppedDown ? store.timeline().role == .superseded : dismissal.notice.claimsPlace
+        return isInForce ? dismissal.notice.recovery.survivor : nil
+    }
 
     /// Reads the file, or returns an empty one if there is none for this node.
     ///
@@ -57,6 +65,7 @@ package struct RecoveryFile: Equatable, Sendable {
         bytes.write(node.raw)
         bytes.write(list: recoveries)
         bytes.write(dismissal)
+        bytes.write(list: clonedRecoveries)
         return bytes
     }
 
@@ -71,7 +80,7 @@ extension RecoveryFile: ByteCodable {
         try reader.expect(Self.magic)
         self.init(
             node: NodeID(try reader.number()), recoveries: try reader.list(max: FormerMembersRow.countMax),
-            dismissal: try reader.read())
+            dismissal: try reader.read(), clonedRecoveries: try reader.list(max: FormerMembersRow.countMax))
         guard try reader.read(Digest.self) == checksum else { throw .unknownValue }
     }
 

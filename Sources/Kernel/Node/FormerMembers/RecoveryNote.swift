@@ -4,7 +4,7 @@ internal import State
 
 /// What a node adds to its hello or refusal, so that the two sides of a `cluster recover` learn of each other:
 ///
-///     timelines | condition (1; 0 for none) | optional notice: recovery, flag | is call (1)
+///     timelines | condition (1; 0 for none) | optional notice: recovery, two flags | is call (1)
 ///
 /// Later releases may append fields.
 struct RecoveryNote: Equatable {
@@ -13,6 +13,8 @@ struct RecoveryNote: Equatable {
         var recovery: MajorityRecovery
         /// False if the recovered cluster is superseded, or a region has refused it.
         var claimsPlace: Bool
+        /// Whether the sender may be a clone, so that the notice binds no majority.
+        var isProvisional = false
     }
 
     static let timelinesMax = 8
@@ -52,11 +54,12 @@ extension RecoveryNote: ByteCodable {
 
 extension RecoveryNote.Notice: ByteCodable {
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        self.init(recovery: try reader.read(), claimsPlace: try reader.flag())
+        self.init(recovery: try reader.read(), claimsPlace: try reader.flag(), isProvisional: try reader.flag())
     }
 
     func write(to bytes: inout [UInt8]) {
         bytes.write(recovery)
         bytes.write(claimsPlace)
+        bytes.write(isProvisional)
     }
 }

@@ -22,6 +22,7 @@ package struct FormerMembersRow: Equatable, Sendable {
         ReturnedMemberFacts(
             reported: report.condition,
             stored: (acknowledged + (returned?.members ?? [])).first(where: report.isOfSameNode)?.condition,
+            isStoredAcknowledged: acknowledged.contains(where: report.isOfSameNode),
             isMajorityAcknowledged: acknowledged.contains {
                 $0.recoveredAt == report.recoveredAt && $0.condition == .superseded
             }

@@ -43,7 +43,7 @@ package struct ReturnedMembers: Equatable, Sendable {
             switch mostUrgentCondition {
             case .serving: "The old cluster has a majority and SERVES CLIENTS beside this one."
             case .unknown:
-                "A node that runs a release before 0.13.0 cannot be told of the recovery, so the old cluster may "
+                "A node that runs a release before 0.13.0, or is being repaired, cannot be told of the recovery, so the old cluster may "
                     + "SERVE CLIENTS beside this one."
             case .superseded: "The old cluster has a majority. It is superseded, and refuses clients."
             case .alone: "The old cluster has no majority, and refuses clients."
@@ -59,7 +59,8 @@ package struct ReturnedMembers: Equatable, Sendable {
             case .serving:
                 "If the recovery was a mistake, stop this cluster. Otherwise keep all clients away from the "
                     + "old one. "
-            case .unknown: "Keep all clients away from the old nodes, and upgrade them, so that they refuse clients. "
+            case .unknown:
+                "Keep all clients away from the old nodes. They refuse clients once you upgrade them, or their repair ends. "
             case .superseded: ""
             case .alone:
                 "Start the other old nodes. If they are lost, stop \(node), run 'conclave cluster recover "

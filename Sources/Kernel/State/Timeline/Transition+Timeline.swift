@@ -88,6 +88,11 @@ extension Transition {
 }
 
 extension Mutation {
+    /// Returns what `apply` would answer in a superseded cluster, if this node is fenced and must refuse the mutation.
+    package func refusalIfFenced(in store: StateStore) -> Outcome? {
+        store.servingCache.isFenced && changesClientData(in: store.schema) ? .failed(.refusal(TimelineFailure())) : nil
+    }
+
     /// Whether a client or an operator would miss the change if it were lost.
     package func isWorthRescuing(in schema: Schema) -> Bool {
         changesClientData(in: schema) || command.value is RekeyCommand
