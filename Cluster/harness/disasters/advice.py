@@ -16,7 +16,7 @@ from ..system import HarnessError
 from . import recoveries
 from .commands import switch_over_to
 from .ledger.health import check_fixes, check_notified, refused_region
-from .ledger.records import ACCESS, PARAMETERS, VALUE, Fact, Recovery, Violation
+from .ledger.records import ACCESS, PARAMETERS, PASSWORD, VALUE, Fact, Recovery, Violation
 from .reader import item_named
 from .rescue import rescue
 from .script import ROLES, NotApplicable, Step
@@ -249,6 +249,9 @@ class Operator:
         if not is_accepted:
             world.say(f"  the database's administrator sets the password of {site}")
             world.database.set_password(login)
+            if site.returned and site.lost_by_revert:
+                # That replaces the former members' password.
+                site.lost_by_revert.pop(PASSWORD, None)
 
     def _run(self, site: Site, command: list[str], interrupt: int) -> str:
         world = self._world

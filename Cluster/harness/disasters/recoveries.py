@@ -200,10 +200,11 @@ def _record_resume(world: World, site: Site, other: Site, lost: object, *, keeps
 
 def _record_advised(world: World, command: str, site: Site, other: Site, named: frozenset[Fact]) -> None:
     """Advice to a reverted cluster must keep the newer side, so its plan excuses only what both sides have changed,
-    and final deletions, which no resume takes.
+    and final deletions, which no resume takes. A salvaged cluster cannot tell which side is newer, so its plan excuses
+    all that it names.
     """
     circumstance = ""
-    if site.lost_by_revert is not None:
+    if site.lost_by_revert is not None and site.origin != "salvage":
         circumstance = "revert"
         deleted = {fact for fact, value in world.history.state(other.name).items() if value is None}
         named = frozenset(fact for fact in named if fact in deleted or world.history.has_changed(site.name, fact.item))

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from ..images import freeze
 from .ledger.health import check_dismissal, check_fence, check_kept, check_newer_backup_named, check_revert_reported
-from .ledger.records import VALUE, Changes, Check, Fact, State, Violation
+from .ledger.records import PASSWORD, VALUE, Changes, Check, Fact, State, Violation
 from .machines import FINDING_SECONDS
 from .restores import await_shipping, run_restore
 from .script import CannotContinue, NotApplicable, Step
@@ -203,9 +203,11 @@ def return_former_members(world: World) -> None:
 
 
 def _held_only_by(world: World, former: Site, site: Site) -> State:
-    """A Deny on a secret that the site has deleted is no loss."""
+    """Omits a Deny on a secret that the site has deleted, and a password that the database no longer accepts."""
     served = world.observe(site).state
     held = world.history.lacking(site.name, world.own_changes(former))
+    if PASSWORD in held and not world.database.accepts(world.login(former)):
+        del held[PASSWORD]
     return {fact: value for fact, value in held.items() if served[fact] or Fact(fact.item, VALUE) in held}
 
 
