@@ -1,4 +1,4 @@
-"""Checks what verification, findings and a green status promise (regions.md R1, R10, R15, R22, R26 and R28 to R30)."""
+"""Checks what verification, findings and a green status promise (regions.md R1, R10, R15, R22, R26, R28 to R30, R34, R35)."""
 
 from __future__ import annotations
 
