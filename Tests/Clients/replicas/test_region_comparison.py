@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from harness.network import free_ports
+from harness.state_file import StateFile
 from support.cluster import Cluster
 from support.copies import command_output
 from support.findings import findings_with_code
@@ -159,6 +160,29 @@ def test_recovered_primary_resumes_by_itself_unless_it_lags(tmp_path: Path, requ
         wait_for_value(survivor, "db", "new")
     survivor.client().put_secret_value(SecretId="db", SecretString="newest")
     wait_for_value(away, "db", "newest")
+
+
+@LONG
+@pytest.mark.parametrize("loses_rows", [False, True])
+def test_salvaged_primary_takes_a_newer_value_or_needs_consent(regions: Regions, loses_rows: bool) -> None:
+    home = regions.home
+    home.client().create_secret(Name="other", SecretString="x")
+    home.client().create_secret(Name="db", SecretString="old", AddReplicaRegions=[{"Region": AWAY}])
+    wait_for_value(regions.away, "db", "old")
+    home.stop()
+    image = shutil.copytree(home.data, regions.directory / "image", ignore=shutil.ignore_patterns("*.sock"))
+    regions.start(home)
+    home.client().put_secret_value(SecretId="db", SecretString="new")
+    wait_for_value(regions.away, "db", "new")
+    if loses_rows:
+        file = StateFile(image)
+        file.corrupt_value(file.row("secrets", b"other"))
+    regions.restore(home, image, "--salvage")
+
+    done = conclave("operator", "resume", "--yes", "--data-dir", home.data)
+    assert (done.returncode, "--accept-data-loss" in done.stderr) == (int(loses_rows), loses_rows), done.stderr
+    assert secret_value(home, "db") == ("old" if loses_rows else "new")
+    assert secret_value(regions.away, "db") == "new"
 
 
 @LONG

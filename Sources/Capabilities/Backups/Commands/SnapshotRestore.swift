@@ -205,7 +205,8 @@ extension SnapshotCommands {
                     scratch: directory, sealKeyFile: sealKeyFile, now: WallClock.now)
             }
             progress.update("Making the first node")
-            try store.separateFromOriginal(isSalvaged: isSalvage)
+            try store.separateFromOriginal(
+                isSalvaged: salvage?.losses.isEmpty == false, sharedIndex: salvage?.fork.committedIndex)
             guard let id = try store.clusterRecord()?.nextNodeID else {
                 throw CommandFailure("'\(arguments.file)' was saved before its cluster was made")
             }

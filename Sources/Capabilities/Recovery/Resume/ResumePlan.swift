@@ -50,6 +50,8 @@ package struct ResumePlan: Codable, Sendable {
     var isContested: Bool?
     /// Whether the revert is a result of `conclave cluster recover` or a salvage.
     var isRecovered: Bool?
+    /// Whether a region has changes that a salvaged cluster lacks, and cannot take.
+    var isSalvageBehindRegion: Bool?
     /// Whether the cluster stops waiting for its backup from before a recovery.
     var givesUpBackup: Bool?
     var formerMembers: FormerMembers?
@@ -64,13 +66,18 @@ package struct ResumePlan: Codable, Sendable {
 
     /// Whether `--yes` is not enough.
     var needsConsentToLoss: Bool {
-        let cause: RecoveryFacts.Cause =
-            isReverted == true ? .restart : givesUpBackup == true ? .lostMajority : .restore
-        return RecoveryFacts(
+        RecoveryFacts(
             cause, .resuming, backup: backupEvidence, regions: regionEvidence,
             formerMembers: overrulesRecovery == true
                 ? .rival : formerMembers.map { $0.isMajority ? .rival : .newer } ?? .nothingNewer
         ).nextStep == .requireConsent
+    }
+
+    /// A plan that only ends the holds of a restore, or of a recovery that lacks nothing, counts as a restore's.
+    private var cause: RecoveryFacts.Cause {
+        if isReverted == true { return .restart }
+        if isSalvageBehindRegion == true { return .salvage }
+        return givesUpBackup == true ? .lostMajority : .restore
     }
 
     private var backupEvidence: RecoveryFacts.Evidence {
@@ -120,6 +127,7 @@ package struct ResumePlan: Codable, Sendable {
         }
         if let formerMembers { bytes.write(formerMembers.rescue) }
         if overrulesRecovery == true { bytes.write("overrulesRecovery") }
+        if let isSalvageBehindRegion { bytes.write(isSalvageBehindRegion) }
         if let givesUpBackup { bytes.write(givesUpBackup) }
         return SHA256.hash(bytes.span.bytes).planID
     }

@@ -36,7 +36,7 @@ struct ResumeRequest: AdminRequest {
         let revert = try await RevertResumer(regions.localCluster, backup: backup)
         try await revert?.extend(&result)
         result.backupSchedule = try backup.droppedSchedule()
-        recovery.extend(&result, offersDecisions: showsRecoveries == true)
+        recovery.extend(&result, takesNewer: takesNewer, offersDecisions: showsRecoveries == true)
         if plan != nil {
             guard acceptsLoss == true || !result.needsConsentToLoss else {
                 throw CommandFailure(

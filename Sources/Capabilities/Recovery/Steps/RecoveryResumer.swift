@@ -26,7 +26,10 @@ struct RecoveryResumer {
     }
 
     /// - Parameter offersDecisions: False for a command of release 0.12.0, which would not show them.
-    func extend(_ plan: inout ResumePlan, offersDecisions: Bool) {
+    func extend(_ plan: inout ResumePlan, takesNewer: Bool, offersDecisions: Bool) {
+        if record?.isSalvage == true, takesNewer, plan.regions.contains(where: { !$0.lost.isEmpty }) {
+            plan.isSalvageBehindRegion = true
+        }
         if record?.hasFoundLoss == true { plan.isRecovered = true }
         if record?.isBackupUncompared == true { plan.hasUncomparedBackup = true }
         guard offersDecisions else { return }

@@ -12,9 +12,12 @@ extension StateStore {
     /// rows and ignore them.
     ///
     /// - Parameter isSalvaged: Whether rows may be lost. The timeline then inherits no entry for certain.
-    package func separateFromOriginal(isSalvaged: Bool = false, timelineID: TimelineID = .random()) throws {
+    /// - Parameter sharedIndex: The last entry that is certain to be the original's, if that is not the state's last.
+    package func separateFromOriginal(
+        isSalvaged: Bool = false, sharedIndex: UInt64? = nil, timelineID: TimelineID = .random()
+    ) throws {
         try environment.write { txn in
-            let forkIndex = isSalvaged ? 0 : try position(in: txn).appliedIndex
+            let forkIndex = isSalvaged ? 0 : try sharedIndex ?? position(in: txn).appliedIndex
             var timeline = try timeline(in: txn).forked(as: timelineID, at: forkIndex)
             timeline.role = .copy
             timeline.rejectedBy = nil
