@@ -284,6 +284,11 @@ def test_a_salvaged_snapshot_is_compared_with_the_store_that_has_it(start, is_be
     wait_for_finding(node.start(), REVERTED if is_behind else "cluster-is-copy")
 
 
+def test_a_plain_restore_refuses_the_flags_of_a_comparison(tmp_path):
+    arguments = ["--snapshot-directory", tmp_path, "--data-dir", tmp_path / "new"]
+    assert "'conclave serve'" in refusal(conclave("operator", "snapshot", "restore", tmp_path, *arguments))
+
+
 @LONG
 def test_a_practice_copy_that_ships_to_the_originals_store_is_reported_until_it_is_stopped(start):
     backup = start()

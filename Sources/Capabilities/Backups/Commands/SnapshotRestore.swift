@@ -81,6 +81,11 @@ extension SnapshotCommands {
             guard point == nil || !isSalvage else {
                 throw CommandFailure("--salvage reads one file, and cannot be combined with --at")
             }
+            guard isSalvage || backup.settingValues.isEmpty else {
+                throw CommandFailure(
+                    "--snapshot-directory and --snapshot-url only name the backup that --salvage compares with; "
+                        + "for the new node's backups, give them to 'conclave serve'")
+            }
             let directory = try DataDirectory(flag: dataDir)
             // A data directory that is being salvaged may contain its own seal key.
             let sourceDirectory = DataDirectory(path: arguments.file)
