@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 import shutil
 
 import pytest
@@ -18,6 +19,7 @@ from support.findings import findings_with_code, run_advice, status, wait_for_fi
 from support.marks import LONG
 from support.metrics import metrics
 from support.node import Node
+from support.operator import conclave
 from support.outdated_data import client_command, copy_secret, health, wait_for_health
 from support.release import previous_executable
 from support.snapshots import schedule, wait_until_shipped
@@ -105,9 +107,9 @@ def assert_refuses_clients(node: Node) -> None:
 def rescue(old: Node, recovered: Node, scene: Scene) -> None:
     """Follows the advice of both findings to its end."""
     finding = wait_for_text(old, SUPERSEDED, "stale reads")
-    (since,) = re.findall(r"writes since (\S+Z)", finding["text"])
-    ((command, pattern),) = re.findall(r"'conclave ([^']+) \| grep (\S+)'", finding["advice"])
-    export = run(old, *command.replace("TIME", since).split())
+    ((command, pattern),) = re.findall(r"'conclave (audit .+) \| grep (\S+)'", finding["advice"])
+    assert "--since 2" in command
+    export = conclave(*shlex.split(command))
     assert export.returncode == 0 or "Records of node" in export.stderr, export.stderr
     assert any("late" in record for record in export.stdout.splitlines() if re.search(pattern, record))
     assert secret_value(old, "late", is_stale=True) == "only here"
@@ -134,7 +136,7 @@ def test_majority_that_returns_is_superseded_and_keeps_its_data(scene: Scene) ->
     lose_and_recover(survivor, second, third)
     for node in (second, third):
         restart(node)
-    assert "audit export" in wait_for_text(survivor, RETURNED, "It is superseded")["advice"]
+    assert "'conclave status' on node" in wait_for_text(survivor, RETURNED, "It is superseded")["advice"]
     for node in (second, third):
         wait_for_finding(node, SUPERSEDED)
         assert_refuses_clients(node)
@@ -192,14 +194,17 @@ def test_lone_node_with_the_last_copy_of_a_write_is_rescued(scene: Scene, has_mo
         survivor.peer_address = scene.addresses[-1]
     lose_and_recover(survivor, second, third)
     restart(second)
-    (command,) = re.findall(r"'conclave (cluster [^']+)'", wait_for_text(survivor, RETURNED, "no majority")["advice"])
-    assert command in wait_for_text(second, SUPERSEDED, "no majority")["advice"]
+    assert "on node 2" in wait_for_text(survivor, RETURNED, "no majority")["advice"]
+    (command,) = re.findall(r"'conclave (cluster [^']+)'", wait_for_text(second, SUPERSEDED, "no majority")["advice"])
     second.stop()
     command_output(second, *command.split())
     restart(second)
     assert_refuses_clients(second)
     rescue(second, survivor, scene)
-    put(survivor, "still serves")
+    wait_for_more_notices(second)
+    assert findings_with_code(survivor, RETURNED) == []
+    restart(third)
+    wait_for_text(survivor, RETURNED, "Node 3")
 
 
 @LONG
@@ -289,6 +294,7 @@ def test_majority_serves_again_if_the_recovery_was_the_mistake(scene: Scene, is_
         assert secret_value(node, "late") == "only here"
     if is_paired:
         scene.assert_replicates(second)
+    assert "Do not start it" in wait_for_finding(second, "node-unreachable", "node 1")["advice"]
 
     restart(survivor)
     wait_for_text(survivor, RETURNED, "SERVES CLIENTS")

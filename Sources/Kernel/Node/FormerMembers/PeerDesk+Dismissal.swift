@@ -49,7 +49,9 @@ extension PeerDesk {
         guard !nodes.contains(where: notice.recovery.gaveUp), !isOfClone(notice.recovery) else { return }
         if notice.claimsPlace { store.recoveryContact.update { $0.claimedAt = .now } }
         if notice.isProvisional {
-            guard notice.claimsPlace, recovery.file.dismissal == nil, !node.passesBarrier else { return }
+            guard notice.claimsPlace, recovery.file.dismissal?.notice.claimsPlace != true, !node.passesBarrier else {
+                return
+            }
             updateRecoveryFile { $0.dismissal = .init(notice: notice, informant: peer) }
             recovery.dismissal.comparison = nil
             return followDismissal()
@@ -112,6 +114,13 @@ extension PeerDesk {
     /// A node reports that it is alone only once it has compared its log, and not while it confirms a majority.
     var conditionToReport: FormerMemberCondition? {
         let condition = dismissalFacts?.condition
+        // A node that was recovered for its rescue is a majority of one, but may lack what other former members have.
+        if condition == .superseded,
+            let survivor = nodes.first(where: { $0.id == recovery.file.dismissal?.notice.recovery.survivor }),
+            recoveries.contains(where: { $0.gaveUp(survivor) })
+        {
+            return .alone
+        }
         let isCompared = recovery.dismissal.comparison != nil || recovery.file.dismissal?.firstOwnChangeAt != nil
         return condition == .alone && (!isCompared || node.passesBarrier) ? nil : condition
     }
@@ -125,6 +134,7 @@ extension PeerDesk {
         let step = facts.nextStep
         store.recoveryContact.update {
             $0.survivor = step != .carryOn || facts.progress == .steppedDown && !stored.isOverruled ? survivor : nil
+            $0.departedNode = survivor
             $0.hasMajority = facts.condition == .superseded
             $0.firstOwnChangeAt = stored.firstOwnChangeAt
         }
@@ -160,7 +170,7 @@ extension PeerDesk {
             refreshRegistryIfRunning()
             recovery.dismissal.heardAt = nil
             updateRecoveryFile { $0.dismissal = nil }
-            store.recoveryContact.update { ($0.survivor, $0.claimedAt) = (nil, nil) }
+            store.recoveryContact.update { ($0.survivor, $0.departedNode, $0.claimedAt) = (nil, nil, nil) }
             store.servingCache.isFenced = false
             logger.warning(
                 "a notice of a recovery is ignored, since its sender was removed, or may be a clone",

@@ -12,7 +12,7 @@ extension PeerDesk {
     private static let callDays = 30
 
     /// Leaves out a recovery that was interrupted after its file was written.
-    private var recoveries: [MajorityRecovery] {
+    var recoveries: [MajorityRecovery] {
         let unrecorded = recovery.file.recoveries.filter {
             !recovery.row.recoveries.contains($0) && nodes.contains(where: $0.gaveUp)
         }

@@ -26,11 +26,12 @@ extension Finding {
         guard let survivor = contact.survivor else { return nil }
         var text = "'conclave cluster recover' has made node \(survivor) the successor of this cluster, which fails "
         text += "/health and refuses clients. It may have the only copy of its last writes, so keep its data. "
-        if let first = contact.firstOwnChangeAt {
-            let time = UTCTime(millisecondsSince1970: first.millisecondsSince1970 - clockMarginMilliseconds)
-            text += "The successor lacks the writes since \(time.text.prefix(19))Z. "
+        let since = contact.firstOwnChangeAt.map {
+            UTCTime(millisecondsSince1970: $0.millisecondsSince1970 - clockMarginMilliseconds).text.prefix(19) + "Z"
         }
-        let rescue = ClusterPermissions.Hold.superseded.advice()
+        if let since { text += "The successor lacks the writes since \(since). " }
+        let rescue = ClusterPermissions.Hold.superseded.advice().replacing(
+            "--since TIME", with: (since.map { "--since \($0) " } ?? "") + "--data-dir DIRECTORY")
         guard contact.hasMajority else {
             return Finding(
                 ClusterFindingCode.clusterSuperseded, text: text + "This node has no majority.",
@@ -45,4 +46,23 @@ extension Finding {
 
     /// A call's audit record is a little older than its log entry, and may be from another node's clock.
     private static let clockMarginMilliseconds: Int64 = 2_000
+}
+
+extension [Finding] {
+    /// Keeps the former members from advising to start the recovered node, which would serve clients beside them.
+    func withAdviceForDepartedNode(_ contact: RecoveryContact.Facts) -> [Finding] {
+        guard let node = contact.departedNode else { return self }
+        return map { finding in
+            guard finding.code == NodeFindingCode.nodeUnreachable.rawValue, finding.subject == "node \(node)" else {
+                return finding
+            }
+            var finding = finding
+            finding.advice =
+                contact.survivor != nil
+                ? "Nothing: 'conclave cluster recover' has made it the successor."
+                : "Do not start it: it was recovered, and would serve clients beside this cluster. Keep its data until you have rescued "
+                    + "its writes, and replace it. First: conclave cluster remove --node \(node) --data-dir DIRECTORY"
+            return finding
+        }
+    }
 }

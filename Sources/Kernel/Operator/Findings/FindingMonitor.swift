@@ -263,7 +263,7 @@ extension NodeContext {
         let view = if let view = member.lastView { view } else { try await member.refreshView() }
         return ClusterFindings(
             try status(by: view), expectedIndex: commits.expectedIndex(recording: view.leader?.commit, at: .now)
-        ).allFindings
+        ).allFindings.withAdviceForDepartedNode(store.recoveryContact.facts)
     }
 }
 

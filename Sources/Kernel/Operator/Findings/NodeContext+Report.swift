@@ -101,7 +101,8 @@ extension NodeContext {
         }
         return (
             StatusReport.Summary(status, backupLag: view.backupLag), reportedFindings,
-            incompleteReasons + ClusterFindings(status).immediateFindings
+            incompleteReasons
+                + ClusterFindings(status).immediateFindings.withAdviceForDepartedNode(store.recoveryContact.facts)
         )
     }
 

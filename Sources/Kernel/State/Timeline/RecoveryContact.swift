@@ -7,6 +7,8 @@ package final class RecoveryContact: Sendable {
     package struct Facts: Sendable {
         /// The survivor of the recovery for which this node refuses clients.
         package var survivor: NodeID?
+        /// That survivor, also after the operator has overruled its recovery.
+        package var departedNode: NodeID?
         /// When the recovered cluster last claimed this cluster's place.
         package var claimedAt: ContinuousClock.Instant?
         /// Whether this node has had a majority since it was told.

@@ -54,24 +54,20 @@ package struct ReturnedMembers: Equatable, Sendable {
     /// The steps that bring the former members' changes into this cluster. They precede `operator resume`.
     package var rescueText: String {
         let node = members.last { $0.condition == mostUrgentCondition }.map { "node \($0.node)" } ?? "an old node"
-        let preparation =
-            switch mostUrgentCondition {
-            case .serving:
-                "If the recovery was a mistake, stop this cluster. Otherwise keep all clients away from the "
-                    + "old one. "
-            case .unknown:
-                "Keep all clients away from the old nodes. They refuse clients once you upgrade them, or their repair ends. "
-            case .superseded: ""
-            case .alone:
-                "Start the other old nodes. If they are lost, stop \(node), run 'conclave cluster recover "
-                    + "--accept-data-loss' on it, and start it: it stays superseded. "
-            }
-        let time =
-            mostUrgentCondition == .serving
-            ? "" : "; 'conclave status' there gives the time of the first one that is missing here"
-        return preparation + "On \(node), list the writes with 'conclave audit export | grep readOnly.:false'\(time). "
-            + "Copy what this cluster lacks, with 'conclave secret copy' or from a snapshot, and repeat each revocation "
-            + "here. Save a snapshot of the old cluster, and stop it."
+        let rescue = "copy the missing writes to this cluster, and repeat the revocations"
+        let byStatus = "Run 'conclave status' on \(node), and follow its fix: \(rescue)."
+        let byExport =
+            "On \(node), list the writes with 'conclave audit export --data-dir ITS_DIRECTORY | grep readOnly.:false'. "
+            + "Then \(rescue). Save a snapshot of the old cluster, and stop it."
+        return switch mostUrgentCondition {
+        case .superseded, .alone: byStatus
+        case .serving:
+            "If the recovery was a mistake, stop this cluster. Otherwise keep all clients away from the old one. "
+                + byExport
+        case .unknown:
+            "Keep all clients away from the old nodes. They refuse clients once you upgrade them, or their repair ends. "
+                + byExport
+        }
     }
 
     private func has(_ condition: FormerMemberCondition) -> Bool { members.contains { $0.condition == condition } }
