@@ -12,7 +12,7 @@ from support.node import START_SECONDS, Node, new_value
 from support.operator import conclave, refusal
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("kernel"), pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.about("kernel", "recovery"), pytest.mark.timeout(300)]
 
 
 @pytest.fixture

@@ -38,7 +38,8 @@ extension KernelAuditAction: DocumentedAuditAction {
             "The cluster has found that it started from older disks or a lagging node, or is a clone."
         case .successionDeclared: "An operator made this cluster the successor of its original."
         case .successionRefused: "A paired region refused this cluster as a successor, so it is a copy again."
-        case .clusterSuperseded: "A paired region or a recovered cluster reported this cluster's successor, so it refuses clients."
+        case .clusterSuperseded:
+            "A paired region or a recovered cluster reported this cluster's successor, so it refuses clients."
         case .stateRepaired: "The node replaced its damaged state with another node's."
         case .newKeysInUse: "The cluster began to use its new keys."
         case .sessionKeyReplaced: "The key that protects sessions was replaced."

@@ -32,7 +32,7 @@ from support.succession import (
 )
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("kernel", "replicas"), pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.about("kernel", "recovery", "replicas"), pytest.mark.timeout(300)]
 
 RETURNED, SUPERSEDED = "former-members-returned", "cluster-superseded"
 

@@ -77,7 +77,8 @@ final class RotationFindings: Sendable {
     }
 
     private func pausedFinding(_ hold: ClusterPermissions.Hold) -> Finding {
-        let cause = hold == .reverted ? "has started from older disks or a lagging node" : "was restored from a snapshot"
+        let cause =
+            hold == .reverted ? "has started from older disks or a lagging node" : "was restored from a snapshot"
         return Finding(
             RotationFindingCode.rotationPaused,
             text:
