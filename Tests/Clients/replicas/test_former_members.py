@@ -358,6 +358,7 @@ def test_recovered_cluster_that_a_region_refuses_supersedes_nobody(scene: Scene)
     command_output(survivor, "cluster", "recover", "--accept-data-loss")
     for node in (second, third):
         node.resume()
+    wait_for(lambda: second.call("ListSecrets", {}).status == 200, 30, "the node to get over its pause")
     scene.assert_replicates(second)
     # At another address, the survivor reaches the region, but the majority does not reach the survivor.
     address, survivor.peer_address = survivor.peer_address, scene.addresses[-1]
