@@ -212,7 +212,12 @@ def _held_only_by(world: World, former: Site, site: Site) -> State:
 
 
 def _names_rescue(site: Site) -> bool:
-    return any(finding.severity == "critical" and "audit export" in finding.advice for finding in site.findings())
+    """The finding's fix points to the former members' `status`, which has the steps."""
+    return any(
+        (finding.code, finding.severity) == ("former-members-returned", "critical")
+        and "conclave status" in finding.advice
+        for finding in site.findings()
+    )
 
 
 def _is_dismissed(site: Site) -> bool:
