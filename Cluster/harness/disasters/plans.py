@@ -23,6 +23,9 @@ def named_losses(plan: Any) -> Iterator[Fact]:
         item = item_named(f"{plan.get('name')} {plan.get('owner')}")
         if item and "effects" in plan:
             yield from (Fact(item, ASPECTS[effect]) for effect in plan["effects"] if effect in ASPECTS)
+            # Another item of that name takes its place, with a policy of its own.
+            if plan.get("change") == "replaced" and "deletion-reverted" in plan["effects"]:
+                yield Fact(item, ACCESS)
             # The other region may have the current version, but still as the pending one of a rotation.
             if "labels" in plan.get("attributes", []):
                 yield Fact(item, VALUE)
