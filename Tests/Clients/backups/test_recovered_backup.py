@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import json
 import shutil
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
+from botocore.exceptions import ClientError
 
 from support import seals
 from support.cluster import Cluster
@@ -209,14 +211,22 @@ def test_changes_that_reach_the_old_series_after_the_recovery_revert_it(scene):
     scene = scene()
     scene.kill_all()
     scene.recover("--accept-data-loss")
-    # At another peer address, the other nodes do not find it.
+    # At another peer address, it does not supersede the other nodes.
     scene.survivor.peer_address = "127.0.0.1:0"
     node = scene.survivor.start()
     wait_until_green(node)
     for other in (scene.leader, scene.other):
         other.start(same_port=True, wait=False)
     scene.leader.wait_until_serving()
-    write(scene.leader, "later")
+
+    # The recovered cluster's call may fence them until they have a majority.
+    def has_written():
+        with suppress(ClientError):
+            write(scene.leader, "later")
+        with suppress(ClientError):
+            return "later" in contents(scene.leader)
+
+    wait_for(has_written, 30, "the old majority to take a write", every=0.2)
     wait_for_finding(node, REVERTED)
     assert names(newer_backup(node)["lost"]) == {"later"}
 

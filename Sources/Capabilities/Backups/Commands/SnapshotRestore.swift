@@ -184,7 +184,9 @@ extension SnapshotCommands {
                     + " before clients write: \(ClusterPermissions.Hold.copy.command()) \(target)",
                 "",
                 "In a rehearsal, stop after step 1: step 2 changes the original's passwords and backup.",
-                restored.scheduleCommand == nil ? nil : "Nothing is backed up until step 2.",
+                restored.scheduleCommand.map {
+                    "Nothing is backed up until step 2, which sets the schedule \($0.drop { $0 != "-" })."
+                },
             ]
             return lines.compactMap { $0.map { directory.fillingIn($0) + "\n" } }.joined()
         }
