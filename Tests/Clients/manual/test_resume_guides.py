@@ -6,6 +6,7 @@ import shutil
 
 import pytest
 
+from support.cluster import Cluster
 from support.manual import Terminal
 from support.marks import LONG
 from support.resume import standbys
@@ -54,7 +55,7 @@ def test_a_restored_cluster_takes_what_its_standby_has(regions, tmp_path):
     assert secret_value(regions.home, "prod/shop/db") == "new"
 
 
-@checks_transcripts("docs/run/succession.md")
+@checks_transcripts("docs/run/succession.md#reverted-or-cloned-machines")
 def test_a_reverted_cluster_takes_what_its_standby_has(regions, tmp_path):
     node = regions.home
     node.kill()
@@ -67,8 +68,24 @@ def test_a_reverted_cluster_takes_what_its_standby_has(regions, tmp_path):
     regions.start(node)
 
     terminal = operator_of(node, "reverted")
-    status, resume = plans("docs/run/succession.md")
+    status, resume = plans("docs/run/succession.md#reverted-or-cloned-machines")
     check(terminal, status.with_extra_lines(), status=1, retry_seconds=90)
     wait_for(lambda: "region-paused" in terminal.attempt(status.command).stdout, 60, "the pause", every=0.5)
     check(terminal, resume)
     assert secret_value(node, "prod/shop/db") == "new"
+
+
+@checks_transcripts("docs/run/succession.md#when-nodes-return-after-a-recovery")
+def test_a_recovered_cluster_reports_the_nodes_that_return(tmp_path, request):
+    cluster = Cluster(tmp_path)
+    request.addfinalizer(cluster.end)
+    survivor, *others = cluster.start().nodes
+    for node in cluster.nodes:
+        node.kill()
+    terminal = operator_of(survivor, "recovered")
+    assert terminal.attempt("sudo conclave cluster recover --accept-data-loss").returncode == 0
+    survivor.start(same_port=True)
+    for node in others:
+        node.start(same_port=True, wait=False)
+    (status,) = steps("docs/run/succession.md#when-nodes-return-after-a-recovery")
+    check(terminal, status.varying(r"on node \d").with_extra_lines(), status=1, retry_seconds=30)

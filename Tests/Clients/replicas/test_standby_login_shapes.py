@@ -80,10 +80,12 @@ def test_standby_needs_the_administrator_and_the_siblings_and_then_rotates(
 
         return wait_for(find, ARRIVES_SECONDS, f"a finding about {text}", every=0.5)
 
+    def plan_warns() -> bool:
+        plan = standby.region_command(home, "switch-over", "--to", AWAY, "--dry-run")
+        return "secrets that are missing there" in plan
+
     for finding in (finding_about(ADMINISTRATOR), finding_about("prod/blog/DB_")):
-        assert "secrets that are missing there" in standby.region_command(
-            home, "switch-over", "--to", AWAY, "--dry-run"
-        )
+        wait_for(plan_warns, ARRIVES_SECONDS, "the standby's finding to reach the primary", every=0.5)
         standby.region_command(home, *finding["advice"].split("'")[1].split()[2:])
     wait_for_no_finding(away, ROLE_DENIED)
 
