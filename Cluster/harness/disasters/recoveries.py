@@ -23,7 +23,7 @@ def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interr
     command = ["operator", "resume", *options]
     with _learning_series(site):
         results = [site.operate(*command, "--dry-run")]
-        needs_consent = results[0].json.get("is_reverted") or results[0].json.get("former_members")
+        needs_consent = any(map(results[0].json.get, ("is_reverted", "former_members", "is_salvage_behind_region")))
         command.append("--accept-data-loss" if needs_consent else "--yes")
         _prepare_rotations(world, site)
         if interrupt:
@@ -39,6 +39,10 @@ def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interr
             # A delivery or a rotation may rightly have changed the first plan.
             world.say(f"  the first attempt fails: {results[-1].summary}")
             results.append(_with_functions(world, site, command))
+        if results[-1].status and world.former and "cluster-reverted" in site.finding_codes():
+            # A write of the former members has reached the backup since the plan.
+            world.say(f"  the cluster is reverted meanwhile: {results[-1].summary}")
+            results.append(_with_functions(world, site, ["operator", "resume", *options, "--accept-data-loss"]))
     if results[-1].status:
         world.report([Violation(Check.COMMAND_REFUSED, "resume", results[-1].summary)], site)
     for result in results[1:]:

@@ -193,7 +193,12 @@ def return_former_members(world: World) -> None:
         world.destroy(former)
         return
     overwrite = partial(former.node.client().put_secret_value, SecretId="app/plain", SecretString=STRAY_VALUE)
-    after = world.reader.read(former).state
+    view = world.reader.read(former)
+    after = view.state
+    if not view.owned:
+        # A standby's former members may take the primary's deliveries until they are fenced.
+        delivered = after.items() & world.reader.read(site).state.items()
+        before = {**before, **dict(delivered)}
     fence = check_fence(former.name, before, after, is_reported=is_reported, accepts_writes=is_accepted(overwrite))
     world.report(fence, site)
     if site.origin == "recover" and not holds_within(FINDING_SECONDS, lambda: _names_rescue(site), every=1):
