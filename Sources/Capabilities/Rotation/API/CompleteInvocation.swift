@@ -63,7 +63,7 @@ enum CompleteInvocation: Operation {
         if !result.isError, !isTest {
             // A successful step keeps only the text from `Note: ` onwards. Nodes older than release 0.9 would drop that
             // text, so nothing is kept below that level.
-            guard let noteMarker = message.firstRange(of: "Note: "), try store.level() >= .v0_9 else {
+            guard let noteMarker = message.firstRange(of: StepNotes.marker), try store.level() >= .v0_9 else {
                 return InvocationResult(isError: false, text: "")
             }
             message.removeSubrange(..<noteMarker.lowerBound)

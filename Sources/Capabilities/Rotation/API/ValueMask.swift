@@ -47,7 +47,7 @@ struct ValueMask {
         let logins = values.compactMap { try? shape.read($0) }
         passwords = credentials.map(\.password).filter { $0.count >= Self.valueByteCountMin }
         publicTexts =
-            InvocationResult.loginPhrases
+            InvocationResult.loginPhrases + StepNotes.phrases
             + credentials.compactMap(\.user).flatMap { [$0, DatabaseLogin.otherUser(than: $0)] }
             + logins.flatMap { [$0.server?.host, $0.database].compactMap { $0 } }
     }

@@ -41,7 +41,8 @@ extension SecretRotation {
     }
 
     /// Keeps two events of the current run that retries and checks would otherwise evict: the successful `setSecret`
-    /// and the last error. Also keeps ``abandonedRotationEvents``. The oldest other events are dropped instead.
+    /// and the last error. Also keeps ``abandonedRotationEvents``, and ``lastRotationEvents`` if they have notes. The
+    /// oldest other events are dropped instead.
     mutating func retainEssentialEvents(of old: SecretRotation, _ level: FeatureLevel) {
         guard events.count == StateLimits.rotationEventsMax else { return }
         let keepsAbandoned = level >= .v0_12
@@ -57,6 +58,9 @@ extension SecretRotation {
             var untrimmed = self
             untrimmed.events = allEvents
             essentialIndices += untrimmed.abandonedRotationEvents.map(allEvents.firstIndex)
+            if level >= .v0_13, case let noted = untrimmed.lastRotationEvents, noted.count > 1 {
+                essentialIndices += noted.map(allEvents.lastIndex)
+            }
         }
         let droppedIndices = allEvents.indices.filter { !essentialIndices.contains($0) }.prefix(
             allEvents.count - events.count)
