@@ -157,6 +157,7 @@ def test_each_operation_works_only_with_keys_of_its_usage_and_state(node, kms):
         kms.encrypt(KeyId=keys["sign"], Plaintext=b"x")
     # Terraform asks this of every key.
     assert not kms.get_key_rotation_status(KeyId=keys["sign"])["KeyRotationEnabled"]
+    assert [kms.list_key_rotations(KeyId=keys[usage])["Rotations"] for usage in ("sign", "mac")] == [[], []]
     for change, error in (
         (kms.disable_key, "DisabledException"),
         (kms.schedule_key_deletion, "KMSInvalidStateException"),

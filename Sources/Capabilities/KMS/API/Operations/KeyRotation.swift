@@ -108,7 +108,6 @@ extension KMS {
         }
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> ClosureOutput {
-            try key.requireRotatable()
             let generations = key.record.generations.filter { input.includesOriginalMaterial || $0.number > 1 }
             return try input.list.paging.page("Rotations", generations, of: key.arn, defaultLimit: 100, call) {
                 KMSPaging.sortKey($0.number)
