@@ -73,6 +73,8 @@ struct MaskingTests {
         ("DSN", "app:p@ss:1@tcp(db:3306)/shop", "app p@ss:1", "app ***"),
         ("AUTH_PROVIDER", "local", "/usr/local localhost", "/usr/local localhost"),
         ("AUTH_PROVIDER", "Zx81kfQ0pw", "Zx81kfQ0pw", "***"),
+        ("DB_PASSWORD_BACKEND", "correct-horse-battery-staple", "correct-horse-battery-staple", "***"),
+        ("CACHE_BACKEND", "redis", "redis", "redis"),
         ("MAX_TOKENS", "4096", "4096 40960", "4096 40960"),
         ("CONNECTION", "Server=db;Pwd=two words;Port=1433", "two words 1433", "*** 1433"),
         ("DB_SECRET", #"{"port":5432,"username":"shop","password":"abcd"}"#, "5432 shop abcde", "5432 shop ***e"),

@@ -12,7 +12,7 @@ enum PlainSettings {
     /// `TOKEN_TTL` is the name of a duration, and not of a token.
     private static let durations = Vocabulary("ttl timeout lifetime interval delay ms seconds minutes hours days")
     /// Likewise, `AUTH_PROVIDER` and `PASSWORD_MIN_LENGTH` only describe a credential.
-    private static let descriptions = Vocabulary("_provider _driver _backend _algorithm _length max_tokens")
+    private static let descriptions = Vocabulary("_provider _driver _algorithm _length max_tokens")
     private static let hosts = Vocabulary("host hostname pghost domain")
     /// Under other names, `scott/tiger` and `admin:1234` may be logins.
     private static let paths = Vocabulary("dir directory path prefix tz timezone")
