@@ -8,7 +8,7 @@ enum OutsideProjectWarning {
     /// Returns nil outside a project, for a name with a folder, and for a secret that the project reads.
     static func message(for reference: ValueReference) -> String? {
         let name = reference.source.id
-        // The command does not depend on the project file, so a broken or untrusted one must not stop it.
+        // The command does not depend on the project file, so one that is broken or has the wrong owner must not stop it.
         guard !name.contains("/"), name.hasOnlySecretNameCharacters, let file = try? ProjectFile.find(),
             !file.environments.contains(where: { reads(name, in: $0) })
         else { return nil }

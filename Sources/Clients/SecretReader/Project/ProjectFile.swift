@@ -3,8 +3,9 @@ internal import Crypto
 
 /// `.conclave.yaml`: an application's folders, variables and options for each environment.
 ///
-/// The file comes with a repository, so it is untrusted. It has no key for an endpoint, a profile or a command, and
-/// every variable that it sets is subject to ``VariableName/isProtected(_:)``.
+/// The file must be trusted like a Makefile: its author chooses variables and secrets, and many programs run a command
+/// that a variable names. It has no key for an endpoint or a profile, and its variables are subject to
+/// ``VariableName/isProtected(_:)``, but that only prevents accidents.
 package struct ProjectFile {
     package static let name = ".conclave.yaml"
 
