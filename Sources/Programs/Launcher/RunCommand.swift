@@ -132,7 +132,9 @@ package struct RunCommand: AsyncParsableCommand {
             try options.read("refresh-seconds", SettingParser.seconds(in: 1...86_400)) ?? 60)
         let source = try identity.settingsSource()
         let client = try APIClient(source, followsDNS: true)
-        let connection = ConnectionVariables(client.settings, source: source, handling: handling)
+        let connection = await ConnectionVariables(
+            client.settings, source: source, handling: handling, keepsCredentials: keepCredentials)
+        if let warning = connection.unansweredWarning { logger.warning("\(warning)") }
         if keepCredentials, secrets.connectionVariables == nil, handling == .drop, !connection.passesAWSVariables {
             logger.warning(
                 "the project file drops the cluster's address, so the program's SDK would call AWS; give --connection-variables keep, or drop if that is intended"

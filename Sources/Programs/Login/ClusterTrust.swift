@@ -4,8 +4,6 @@ internal import Crypto
 internal import Encodings
 internal import Glibc
 internal import HTTPClient
-internal import JSON
-internal import NIOCore
 internal import TLS
 
 /// The CAs against which a sign-in verifies the cluster.
@@ -49,7 +47,7 @@ enum ClusterTrust: Equatable {
         }
         let context: TLSContext
         do { context = try .unverifiedClient() } catch { throw ClientFailure("\(error)") }
-        let offered = try await downloadCAs(from: endpoint, context: context)
+        let offered = try await endpoint.offeredCAs(context: context)
         guard !offered.isEmpty else {
             throw ClientFailure(
                 "\(endpoint.url) offers no CA to verify it with; check the address or, for a cluster before 0.12.0, "
@@ -72,10 +70,8 @@ enum ClusterTrust: Equatable {
         let trust = try await first(of: candidates.map(withRenewal) + known, verifying: endpoint).get()
         if let ca = candidates.last(where: { trust == withRenewal($0) }) {
             if fingerprint == nil { try confirm(ca, of: endpoint, mayAsk: mayAsk) }
-        } else {
-            FileHandles.printToStandardError(
-                "The fingerprint was not used: \(endpoint.url) has a certificate of another CA, which you trust already."
-            )
+        } else if fingerprint != nil {
+            try confirmUnusedFingerprint(of: endpoint)
         }
         return trust
     }
@@ -83,7 +79,7 @@ enum ClusterTrust: Equatable {
     /// Downloads all of the cluster's CAs over a verified connection. During a rotation they include the next one,
     /// and under a standby rule the other region's. Returns this value if the cluster offers none that verifies it.
     func refreshed(from endpoint: APIEndpoint) async -> ClusterTrust {
-        guard let cas = try? await Self.downloadCAs(from: endpoint, context: tls.context()) else { return self }
+        guard let cas = try? await endpoint.offeredCAs(context: tls.context()) else { return self }
         return (try? await Self.first(of: [.downloaded(cas.map(\.pem).joined())], verifying: endpoint).get()) ?? self
     }
 
@@ -109,21 +105,6 @@ enum ClusterTrust: Equatable {
         return .failure(failure ?? ClientFailure("no CA verifies \(endpoint.url); give one with --ca-bundle"))
     }
 
-    /// Returns no certificates from an older node, or from a server that is no cluster.
-    private static func downloadCAs(from endpoint: APIEndpoint, context: TLSContext) async throws(ClientFailure)
-        -> [Certificate]
-    {
-        let connection = try await HTTPSConnection.open(
-            endpoint, dialing: endpoint.address.host, context: context, responseTimeout: .seconds(20),
-            responseByteCountMax: 65_536)
-        defer { Task { await connection.close() } }
-        let response = try await connection.get("/v1/sign-in/ca", headers: [("host", endpoint.hostHeader)])
-        guard response.status < 500, !response.isThrottled else {
-            throw ClientFailure(unavailable: endpoint, refusal: "status \(response.status)")
-        }
-        return SecretsAnswer(response).json?["certificates"]?.text.flatMap { try? Certificate.bundle(pem: $0) } ?? []
-    }
-
     /// Does not use `Confirmation`, since its `--yes` would trust any server.
     private static func confirm(_ ca: Certificate, of endpoint: APIEndpoint, mayAsk: Bool) throws(ClientFailure) {
         guard mayAsk, isatty(STDIN_FILENO) == 1 else {
@@ -138,6 +119,23 @@ enum ClusterTrust: Equatable {
 
             Compare it with your administrator's. If they are the same, type 'yes':
             """)
+        try requireYes()
+    }
+
+    /// Any server can offer a copy of the right CA, so the fingerprint says nothing about one that another CA verifies.
+    /// That is normal for a cluster with a certificate of a public CA, so a script goes on.
+    private static func confirmUnusedFingerprint(of endpoint: APIEndpoint) throws(ClientFailure) {
+        let text =
+            "The fingerprint was not used: \(endpoint.url) has a certificate of another CA, which you trust already. "
+            + "Check the address, and ask your administrator whether the cluster has such a certificate."
+        guard isatty(STDIN_FILENO) == 1 else {
+            return FileHandles.printToStandardError("Warning: \(text) If so, leave out --ca-fingerprint.")
+        }
+        FileHandles.printToStandardError("\(text) If so, type 'yes':")
+        try requireYes()
+    }
+
+    private static func requireYes() throws(ClientFailure) {
         guard readLine()?.trimmed == "yes" else { throw ClientFailure("that was not 'yes'; nothing was changed") }
     }
 }

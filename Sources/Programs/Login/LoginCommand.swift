@@ -17,7 +17,8 @@ package struct LoginCommand: AsyncParsableCommand {
             your settings name another endpoint. The AWS CLI 2 and AWS's SDKs can use it too.
 
             A cluster's own CA is trusted only if you give or confirm its fingerprint. The console and \
-            'conclave sign-in profile' show the whole line.
+            'conclave sign-in profile' show the whole line. If another CA that you trust verifies the server instead, \
+            the command asks in a terminal, and warns in a script.
 
             BROWSER names the browser. The profile is in AWS_CONFIG_FILE (default: ~/.aws/config), and the session \
             in AWS_LOGIN_CACHE_DIRECTORY (default: ~/.aws/login/cache).

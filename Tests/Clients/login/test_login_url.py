@@ -107,14 +107,14 @@ def caller(laptop: Laptop, *options: str, **variables: str) -> str:
     return json.loads(output(laptop.run("whoami", "--format", "json", *options, **variables)))["arn"]
 
 
-def login_on_terminal(laptop: Laptop, typed: str) -> str:
+def login_on_terminal(laptop: Laptop, typed: str, *arguments: object, **variables: str) -> str:
     """Returns the messages of a sign-in that ends with a wrong code, if it gets that far."""
     keyboard, terminal = pty.openpty()
     try:
         os.write(keyboard, f"{typed}\nno code\n".encode())
-        command = [executable(), "login", laptop.node.endpoint, "--remote"]
+        command = [executable(), "login", *(arguments or [laptop.node.endpoint]), "--remote"]
         return subprocess.run(
-            command, env=laptop.environment, stdin=terminal, capture_output=True, text=True, timeout=60
+            command, env=laptop.environment | variables, stdin=terminal, capture_output=True, text=True, timeout=60
         ).stderr
     finally:
         os.close(keyboard)
@@ -221,6 +221,22 @@ def test_a_copy_of_the_ca_does_not_make_a_server_trusted(
         other_server.faults[CA_PATH] = lambda offered=offered: json_reply({"certificates": offered})
         assert words in refusal(laptop.run("login", other_server.url, *login_line(server)[1:]))
     assert set(other_server.calls) == {CA_PATH} and not list(laptop.home.iterdir())
+
+
+def test_an_unused_fingerprint_is_a_question_or_a_warning(
+    server: Node, laptop: Laptop, other_server: ScriptedProvider
+) -> None:
+    other_server.faults[CA_PATH] = lambda: json_reply({"certificates": Path(server.ca_file).read_text()})
+    line = (other_server.url, *login_line(server)[1:])
+    system = {"SSL_CERT_FILE": str(other_server.ca_file)}
+    for typed in ("", "no", "yes"):
+        text = login_on_terminal(laptop, typed, *line, **system)
+        assert "The fingerprint was not used" in text and "type 'yes'" in text
+        assert (set(other_server.calls) == {CA_PATH}) == ("nothing was changed" in text) == (typed != "yes")
+    other_server.calls.clear()
+    assert "Warning: The fingerprint was not used" in laptop.run("login", *line, "--remote", **system).stderr
+    assert set(other_server.calls) > {CA_PATH}
+    assert "fingerprint" not in login_on_terminal(laptop, "", *login_line(server))
 
 
 @LONG

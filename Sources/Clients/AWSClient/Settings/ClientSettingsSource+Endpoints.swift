@@ -106,9 +106,11 @@ extension ClientSettingsSource {
         [profile, profiles.profile(named: Self.fallbackProfileName)].compactMap(\.self).first(where: namesCluster)
     }
 
-    /// Whether the profile is the selected one, or has an address of the same cluster.
-    package func isProfileOfCluster(_ name: String) -> Bool {
-        name == profileName || profiles.profile(named: name).map(namesCluster) == true
+    /// A profile's `endpoint_url`, and those of its `services` section for the services of a cluster.
+    package func endpointSettings(ofProfile name: String) -> [RawSetting] {
+        guard let profile = profiles.profile(named: name) else { return [] }
+        let ofServices = AWSService.allCases.map { try? profiles.serviceEndpoint($0.configKey, of: profile) }
+        return ([profile["endpoint_url"]] + ofServices).compactMap(\.self)
     }
 
     private func namesCluster(_ profile: SharedProfiles.Profile) -> Bool {

@@ -59,10 +59,7 @@ extension ClientSettingsSource {
     /// The variables that are in effect, and differ from what the profile defines.
     private func variablesThatOverride(_ profile: SharedProfiles.Profile, _ resolved: ResolvedIdentity) -> [String] {
         var overrides: [RawSetting] = []
-        let credentialKeys = [
-            "aws_access_key_id", "credential_process", "login_session", "role_arn", "sso_account_id", "sso_session",
-        ]
-        if profile.hasKeyInCredentialsFile || credentialKeys.contains(where: { profile[$0] != nil }) {
+        if profile.hasCredentials {
             if let key = variableSetting("AWS_ACCESS_KEY_ID"), resolved.identity == .environmentVariables {
                 if key.text != profile["aws_access_key_id"]?.text || profile["role_arn"] != nil {
                     overrides.append(key)

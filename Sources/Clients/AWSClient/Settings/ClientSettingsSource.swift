@@ -103,6 +103,12 @@ package struct ClientSettingsSource {
 
     func profileSetting(_ name: String) -> RawSetting? { Self.profileKeyBySetting[name].flatMap { profile?[$0] } }
 
+    package func hasCredentials(profile name: String) -> Bool { profiles.profile(named: name)?.hasCredentials == true }
+
+    package func accessKeyID(ofProfile name: String) -> String? {
+        profiles.profile(named: name)?["aws_access_key_id"]?.text
+    }
+
     func configFile() throws(CommandFailure) -> String {
         try expandingHome(variable("AWS_CONFIG_FILE") ?? "~/.aws/config")
     }

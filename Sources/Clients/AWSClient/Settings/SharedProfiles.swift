@@ -14,6 +14,11 @@ struct SharedProfiles {
 
         /// Whether the credentials file has an access key for this profile, or a part of one.
         var hasKeyInCredentialsFile: Bool { credentialsFileSettings["aws_access_key_id"] != nil }
+        /// Whether the profile has credentials of its own, or a way to get them.
+        var hasCredentials: Bool {
+            ["aws_access_key_id", "credential_process", "login_session", "role_arn", "sso_account_id", "sso_session"]
+                .contains { self[$0] != nil }
+        }
         var displayName: String { "the profile \(name.asOneLine)" }
         var quotedName: String { (try? SharedConfig.profileName(name)) ?? name.asOneLine.shellQuoted }
 

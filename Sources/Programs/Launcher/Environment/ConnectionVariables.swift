@@ -1,7 +1,6 @@
 internal import AWSClient
 internal import CommandLine
 internal import Crypto
-internal import HTTPClient
 internal import SecretReader
 
 /// The inherited variables with the cluster's address and credentials. `AWS_ENDPOINT_URL` applies to every service, so
@@ -9,10 +8,9 @@ internal import SecretReader
 struct ConnectionVariables: Sendable {
     typealias Handling = RunOptions.ConnectionHandling
 
-    private static let endpointName = "AWS_ENDPOINT_URL"
+    private static let endpointName = AWSVariableOwnership.endpointName
     private static let caBundleName = "AWS_CA_BUNDLE"
     private static let regionNames = ["AWS_REGION", "AWS_DEFAULT_REGION"]
-    private static let profileNames = ["AWS_PROFILE", "AWS_DEFAULT_PROFILE"]
 
     /// The inherited variables that hold the cluster's region, and yield to the application's.
     let replaceableRegionNames: Set<String>
@@ -20,20 +18,27 @@ struct ConnectionVariables: Sendable {
     /// has its address or key.
     let passesAWSVariables: Bool
     let blocksFallbackProfile: Bool
+    /// Set if the program inherits credentials for a server that could not be told from the cluster.
+    private(set) var unansweredWarning: String?
     private let handling: Handling?
     /// The variables with the cluster's address and CA.
     private var names: Set<String> = []
     private var credentialNames: Set<String>
 
-    init(_ settings: ClientSettings, source: ClientSettingsSource, handling: Handling?) {
+    init(_ settings: ClientSettings, source: ClientSettingsSource, handling: Handling?, keepsCredentials: Bool) async {
         blocksFallbackProfile = source.mayFallBackElsewhere
         self.handling = handling
-        names = Self.endpointVariables(naming: settings.endpoints(for: "secretsmanager"))
-        passesAWSVariables = settings.isIndependentOfAWS && names.isEmpty && !Self.isKeyExported(of: settings.identity)
+        let ownership = await AWSVariableOwnership(settings, source: source, keepsCredentials: keepsCredentials)
+        names = ownership.endpointVariables
+        passesAWSVariables = settings.isIndependentOfAWS && names.isEmpty && !ownership.isKeyOfCluster
         credentialNames = EnvironmentVariables.credentialNames.union(settings.identity.fileVariables)
         if passesAWSVariables {
             replaceableRegionNames = []
             credentialNames = credentialNames.filter { !$0.hasPrefix("AWS_") }
+            unansweredWarning = ownership.unansweredSettings.min().map {
+                "the server in \($0) does not answer, so the program inherits your AWS credentials; "
+                    + "if that server is a node of this cluster, unset them"
+            }
         } else {
             replaceableRegionNames = Set(
                 Self.regionNames.filter { handling == .drop && EnvironmentVariables.text($0) == settings.region })
@@ -43,25 +48,9 @@ struct ConnectionVariables: Sendable {
         }
         if case .job = settings.identity { return }
         // A profile of the cluster would send the program's calls to Conclave.
-        credentialNames.formUnion(
-            Self.profileNames.filter { EnvironmentVariables.text($0).map(source.isProfileOfCluster) == true })
+        credentialNames.formUnion(ownership.profileVariables)
         // Without the profile's name, a nested command would silently call the cluster of the fallback profile.
         if settings.isIndependentOfAWS { credentialNames.remove(EnvironmentVariables.profile) }
-    }
-
-    private static func isKeyExported(of identity: ClientIdentity) -> Bool {
-        guard let exported = EnvironmentVariables.text("AWS_ACCESS_KEY_ID") else { return false }
-        return (try? identity.root.userCredentials())?.accessKeyID == exported
-    }
-
-    private static func endpointVariables(naming nodes: [APIEndpoint]) -> Set<String> {
-        var names: Set<String> = []
-        _ = EnvironmentVariables.entries { name in
-            guard name.hasPrefix(endpointName), let text = EnvironmentVariables.text(name) else { return false }
-            let endpoints = RawSetting(text: text, origin: name).items.compactMap { try? $0.parse(APIEndpoint.parse) }
-            return endpoints.contains(where: nodes.contains) && names.insert(name).inserted
-        }
-        return names
     }
 
     /// The variables that the program must not inherit.

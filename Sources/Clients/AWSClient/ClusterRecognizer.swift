@@ -1,0 +1,105 @@
+internal import CommandLine
+internal import Crypto
+internal import Encodings
+internal import HTTPClient
+internal import Processes
+internal import TLS
+
+/// Finds out whether a URL leads to the cluster that a client calls, under whatever name. It sends no credentials.
+///
+/// A server is the cluster if it offers one of the cluster's CAs, as its nodes and its standby do. An address or a
+/// certificate would not prove that, since an S3 store can share both with the cluster behind one proxy.
+package struct ClusterRecognizer: Sendable {
+    package enum Verdict: Sendable {
+        case cluster, otherServer
+        /// The server does not answer, and has no address of a known node.
+        case unknown
+    }
+
+    /// The longest delay that an unresponsive server causes.
+    private static let timeout = Duration.seconds(3)
+
+    private let nodes: [APIEndpoint]
+    private let tls: ClientTLS
+
+    package init(_ settings: ClientSettings) {
+        nodes = settings.endpoints(for: AWSService.secretsManager.rawValue)
+        tls = ClientTLS(caPath: settings.caFile)
+    }
+
+    /// Whether the URL has the host and port of a node that the settings list.
+    package func isListed(_ url: String) -> Bool {
+        Self.parse(url).map { server in nodes.contains { Self.parse($0.url)?.endpoint == server.endpoint } } ?? false
+    }
+
+    /// Asks the server, unless the URL alone decides.
+    package func verdict(on url: String) async -> Verdict {
+        if isListed(url) { return .cluster }
+        guard let (endpoint, isPlainHTTP) = Self.parse(url), !AWSHost.isAWS(endpoint.address.host) else {
+            return .otherServer
+        }
+        let nodesOnPort = nodes.filter { $0.address.port == endpoint.address.port }
+        // No cluster answers plain HTTP, so such a URL can only be a node's with the wrong scheme.
+        if isPlainHTTP, nodesOnPort.isEmpty { return .otherServer }
+        async let isNode = Self.withTimeout { await Self.sharesAddress(endpoint, with: nodesOnPort) }
+        if let isCluster = await Self.withTimeout({ try? await offersClusterCA(endpoint) }) {
+            return isCluster ? .cluster : .otherServer
+        }
+        return await isNode == true ? .cluster : isPlainHTTP ? .otherServer : .unknown
+    }
+
+    /// A server gets a request only if a CA that the client trusts has issued its certificate, for whatever name.
+    private func offersClusterCA(_ endpoint: APIEndpoint) async throws -> Bool {
+        let context = try tls.context()
+        let offered: [Certificate]
+        do { offered = try await endpoint.offeredCAs(context: context) } catch {
+            guard error.certificateError != nil || error.isResponseTooLong else { throw error }
+            offered = error.isNameMismatch ? try await endpoint.offeredCAs(context: .unverifiedClient()) : []
+        }
+        guard !offered.isEmpty else { return false }
+        let own = try await nodes.firstResponse { node async throws(ClientFailure) in
+            try await node.offeredCAs(context: context)
+        }
+        return !Set(own.map(\.publicKeySHA256)).isDisjoint(with: offered.map(\.publicKeySHA256))
+    }
+
+    /// All loopback addresses count as one.
+    private static func sharesAddress(_ endpoint: APIEndpoint, with nodes: [APIEndpoint]) async -> Bool {
+        @Sendable func addresses(of endpoint: APIEndpoint) -> Set<String> {
+            let all = (try? HostResolver.addresses(of: endpoint.address.host)) ?? []
+            return Set(all.map { LoopbackHost.isLoopback($0) ? "::1" : $0 })
+        }
+        guard !nodes.isEmpty else { return false }
+        return (try? await runBlocking { !addresses(of: endpoint).isDisjoint(with: nodes.flatMap(addresses)) }) == true
+    }
+
+    /// Accepts more than ``APIEndpoint/parse(_:)``, as SDKs do: any scheme, a user, a path, and a dot after the host.
+    private static func parse(_ url: String) -> (endpoint: APIEndpoint, isPlainHTTP: Bool)? {
+        let parts = url.trimmed.lowercased().split(separator: "://", maxSplits: 1)
+        let authority = parts.last?.prefix { !"/?#".contains($0) }.split(separator: "@").last ?? ""
+        let isPlainHTTP = parts.first == "http"
+        guard let address = NodeAddress(String(authority)) ?? NodeAddress("\(authority):443") else { return nil }
+        let host = address.host.hasSuffix(".") ? String(address.host.dropLast()) : address.host
+        guard let canonical = NodeAddress(host: host, port: address.port),
+            let endpoint = try? APIEndpoint.parse("https://\(canonical)")
+        else { return nil }
+        return (endpoint, isPlainHTTP)
+    }
+
+    /// Returns nil at the timeout. Unlike `withDeadline`, it does not wait for the work to end, since neither a lookup
+    /// nor a handshake can be cancelled.
+    private static func withTimeout(_ work: @escaping @Sendable () async -> Bool?) async -> Bool? {
+        let (results, continuation) = AsyncStream.makeStream(of: Bool?.self)
+        let worker = Task { continuation.yield(await work()) }
+        let timer = Task {
+            try await Task.sleep(for: timeout)
+            continuation.finish()
+        }
+        defer {
+            worker.cancel()
+            timer.cancel()
+        }
+        for await result in results { return result }
+        return nil
+    }
+}
