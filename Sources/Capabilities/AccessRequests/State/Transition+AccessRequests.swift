@@ -109,12 +109,14 @@ extension Transition {
 }
 
 /// Ends all open requests after a restore, a revert or the loss of a quorum, since the lost entries may have ended them.
+/// A rejoin ends them too, since people may have been removed in the region that took over.
 struct RefoundingObserver: StateObserver {
     func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
         let cause: String
         switch event {
         case .refounded(let isRestored): cause = isRestored ? "a restore" : "a recovery"
         case .reverted: cause = "a revert"
+        case .rejoined: cause = "a rejoin"
         default: return
         }
         for request in try transition.store.rows(AccessRequestRecord.key(isOpen: true, nil), in: txn) {

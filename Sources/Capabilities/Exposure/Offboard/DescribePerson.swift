@@ -108,7 +108,7 @@ struct DescribePerson: AdminQuery {
             if cursor.found == nil, earlier.isEmpty, !access.hasPersonalGrants {
                 let text = unknownPersonText(
                     among: sessions, in: account, isTrailComplete: isTrailComplete && gapEnd == nil)
-                guard gapEnd != nil else { throw CommandFailure(text) }
+                guard gapEnd != nil else { throw CommandFailure(text + Self.advice(repeatingIn: access.otherRegions)) }
                 access.warning = text
             }
             if let gapEnd {
@@ -186,6 +186,13 @@ struct DescribePerson: AdminQuery {
             access.addGrants(of: identities, in: id, otherNames: found?.otherNames ?? [])
         }
         return access
+    }
+
+    /// After a failover, the person may have signed in only to the lost region.
+    private static func advice(repeatingIn regions: [String]) -> String {
+        guard !regions.isEmpty else { return "" }
+        return ". Each region has its own sessions. Repeat this command in: \(regions.joined(separator: ", ")). "
+            + OtherRegionAdvice.ifDown
     }
 
     private func unknownPersonText(among sessions: [SignInSession], in account: AccountID?, isTrailComplete: Bool)

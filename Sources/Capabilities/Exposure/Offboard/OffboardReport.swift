@@ -1,5 +1,6 @@
 internal import CommandLine
 internal import Rotation
+internal import SignIn
 
 /// The output of `conclave access offboard`.
 struct OffboardReport: Encodable {
@@ -157,7 +158,7 @@ struct OffboardReport: Encodable {
             + (access.otherRegions.isEmpty
                 ? ""
                 : "Each region has its own sessions, requests and audit trail. Repeat this command in: "
-                    + "\(access.otherRegions.joined(separator: ", "))\n")
+                    + "\(access.otherRegions.joined(separator: ", "))\n\(OtherRegionAdvice.ifDown)\n")
     }
 }
 

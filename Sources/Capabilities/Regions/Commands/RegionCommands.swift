@@ -193,7 +193,8 @@ struct RegionCommands: AsyncParsableCommand {
             abstract:
                 "When this region is back after a loss: have its secrets and accounts follow the region that took them over.",
             discussion: """
-                The plan lists the secrets, their versions that never arrived there, and those that are removed here.
+                The plan lists the secrets, their versions that never arrived there, and those that are removed here. \
+                The rejoin ends this region's sign-in sessions and access requests.
 
                 Example:
                   conclave region rejoin eu-west-1 --data-dir /var/lib/conclave

@@ -53,6 +53,9 @@ struct RegionRejoin: RegionPlan, Sendable {
     /// Whether the other region has taken part in finding the ``differences``.
     var isCompared: Bool?
     var isCopy: Bool?
+    /// Whether this region's sign-in sessions and access requests end. Nodes of release 0.12.0 omit this field, and end
+    /// none.
+    var endsSessions: Bool?
 
     /// Reads every replaced secret and parameter, so it blocks the calling thread.
     init(_ rejoin: RejoinPlan, region: String, isDone: Bool, in store: StateStore) throws {
@@ -69,6 +72,7 @@ struct RegionRejoin: RegionPlan, Sendable {
         }
         accounts = rejoin.accounts.map(\.description)
         keepsHistory = rejoin.keepsHistory
+        endsSessions = rejoin.endsSessions
         differences = rejoin.differences
         isCompared = rejoin.isCompared
         isCopy = try store.timeline().role == .copy
@@ -98,8 +102,19 @@ struct RegionRejoin: RegionPlan, Sendable {
     var hasChanges: Bool { !isEmpty || isHomeSuperseded != false }
 
     var text: String {
-        (isEmpty ? emptyPlanText : planText) + differencesText + deletedText + unmatchedRulesText + pausedText
-            + doneText
+        (isEmpty ? emptyPlanText : planText) + sessionsText + differencesText + deletedText + unmatchedRulesText
+            + pausedText + doneText
+    }
+
+    private var sessionsText: String {
+        guard !isEmpty || isHomeSuperseded == true else { return "" }
+        guard endsSessions == true else {
+            return "Warning: Sign-in sessions and access requests here stay valid, since an upgrade is unfinished. "
+                + "For each person who was removed in \(region), run 'conclave access offboard' here after the rejoin.\n"
+        }
+        guard isDone else { return "All sign-in sessions and access requests of this region will end.\n" }
+        return "All sign-in sessions and access requests of this region have ended.\n"
+            + "If you offboarded somebody in \(region), repeat that here, to list what they read in this region.\n"
     }
 
     private var doneText: String {

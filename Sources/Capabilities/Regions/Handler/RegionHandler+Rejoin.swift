@@ -72,10 +72,14 @@ extension RegionHandler {
                 throw CommandFailure("nothing was changed: \(Self.copyReason)")
             }
             try checkPlan(plan.digest, is: approvedID)
-            let plannedCommand = RegionCommand.rejoinAsPlanned(
-                region: region, plan: plan.stateDigest, keepsHistory: plan.keepsHistory)
-            let outcome = try await localCluster.proposeAndWait(
-                try store.level() >= .v0_9 ? plannedCommand : .rejoin(region: region))
+            let command: RegionCommand =
+                switch try store.level() {
+                case .v0_13...:
+                    .rejoinEndingSessions(region: region, plan: plan.stateDigest, keepsHistory: plan.keepsHistory)
+                case .v0_9...: .rejoinAsPlanned(region: region, plan: plan.stateDigest, keepsHistory: plan.keepsHistory)
+                default: .rejoin(region: region)
+                }
+            let outcome = try await localCluster.proposeAndWait(command)
             if outcome == .failed(.accessChanged) { continue }
             try requireSuccess(outcome, "nothing follows region '\(region)'")
             if try store.level() >= .v0_10 {
@@ -102,7 +106,7 @@ extension RegionHandler {
         _ = try await localCluster.wait(for: .seconds(10)) { try !store.permissions().takenOverBy.contains(region) }
     }
 
-    /// Rejoins the resources after the first batch, which ``RegionCommand/rejoinAsPlanned`` has handled.
+    /// Rejoins the resources after the first batch, which the ``RegionCommand`` has handled.
     ///
     /// - Throws: ``CommandFailure`` that says how many have rejoined.
     static func rejoinRemainingResources(_ numbers: [UInt64], rejoinBatch: ([UInt64]) async throws -> Void) async throws

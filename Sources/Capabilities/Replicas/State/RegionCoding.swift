@@ -28,6 +28,7 @@ private enum RegionCommandTag: UInt8 {
     case restoreReplaced = 32
     case settleAccounts = 33
     case setLevel = 45
+    case rejoinEndingSessions = 46
 }
 
 /// Encodes whether a ``ReplicaRequest`` may overwrite existing secrets with the same name.
@@ -103,6 +104,11 @@ extension [UInt8] {
             write(region)
         case .rejoinAsPlanned(let region, let plan, let keepsHistory):
             write(RegionCommandTag.rejoinAsPlanned)
+            write(region)
+            write(plan)
+            write(keepsHistory)
+        case .rejoinEndingSessions(let region, let plan, let keepsHistory):
+            write(RegionCommandTag.rejoinEndingSessions)
             write(region)
             write(plan)
             write(keepsHistory)
@@ -183,6 +189,8 @@ extension ByteReader {
         case .rejoin: return .rejoin(region: try regionName())
         case .rejoinAsPlanned:
             return .rejoinAsPlanned(region: try regionName(), plan: try digest(), keepsHistory: try flag())
+        case .rejoinEndingSessions:
+            return .rejoinEndingSessions(region: try regionName(), plan: try digest(), keepsHistory: try flag())
         case .restoreReplaced: return .restoreReplaced(try reference())
         case .settleAccounts:
             return .settleAccounts(region: try regionName(), try list(max: StateLimits.deliveriesPerBatchMax))

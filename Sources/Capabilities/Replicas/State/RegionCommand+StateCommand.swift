@@ -30,6 +30,7 @@ extension RegionCommand: StateCommand {
         case .settleDeliveries(_, let settlements):
             settlements.contains(where: \.result.isOverwriteRefusal) ? .v0_9 : .v0_5
         case .rejoinAsPlanned, .restoreReplaced, .settleAccounts, .setLevel: .v0_9
+        case .rejoinEndingSessions: .v0_13
         }
     }
 
@@ -42,6 +43,8 @@ extension RegionCommand: StateCommand {
                 permissions: copies.allSatisfy(\.isReadNotification) ? .unchanged : .resourcePolicy,
                 commit: .batched)
         case .restoreReplaced: effects(changing: .resourcePolicy)
+        case .rejoinEndingSessions:
+            CommandEffects(resource: nil, otherResources: [], permissions: .accountRevision, commit: .beforeResponse)
         // Policies can depend on the primary's region.
         case .promote, .takeOver: effects(changing: .resourceAttributes)
         case .settleDeliveries(_, let settlements):
@@ -69,7 +72,7 @@ extension RegionCommand: StateCommand {
             targetSecretName.name
         case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .removeRegion, .beginPromotion,
             .rejoin,
-            .rejoinAsPlanned,
+            .rejoinAsPlanned, .rejoinEndingSessions,
             .beginSession, .setHistoryID, .deliver, .settleDeliveries, .settleAccounts, .accounts:
             nil
         }
@@ -85,7 +88,7 @@ extension RegionCommand: StateCommand {
             .setLevel:
             .pairedLink
         case .createToken, .pair, .setPaused, .setEndpoints, .beginPromotion, .createSecret, .addReplicas, .promote,
-            .takeOver, .rejoin, .rejoinAsPlanned,
+            .takeOver, .rejoin, .rejoinAsPlanned, .rejoinEndingSessions,
             .restoreReplaced:
             nil
         }
@@ -102,7 +105,7 @@ extension RegionCommand: StateCommand {
             .addReplicas,
             .removeReplicas, .promote, .takeOver,
             .rejoin, .rejoinAsPlanned, .restoreReplaced, .beginSession, .setHistoryID, .settleDeliveries,
-            .settleAccounts:
+            .settleAccounts, .rejoinEndingSessions:
             []
         }
     }
@@ -133,7 +136,7 @@ extension RegionCommand: StateCommand {
         case .createToken, .setPaused, .setEndpoints, .setMembers, .setLevel, .removeRegion, .beginPromotion,
             .createSecret, .addReplicas,
             .removeReplicas,
-            .promote, .rejoin,
+            .promote, .rejoin, .rejoinEndingSessions,
             .rejoinAsPlanned, .restoreReplaced, .beginSession, .setHistoryID, .settleDeliveries, .settleAccounts:
             break
         }

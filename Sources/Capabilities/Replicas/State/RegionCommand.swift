@@ -45,6 +45,9 @@ package enum RegionCommand: Equatable, Sendable {
     /// Like `rejoin`, but fails with ``StoreFailure/accessChanged`` unless ``RejoinPlan/digest`` still equals `plan`.
     /// Since ``FeatureLevel/v0_10`` it rejoins one batch of resources, and `StandbyCommand.rejoin` the rest.
     case rejoinAsPlanned(region: String, plan: Digest, keepsHistory: Bool)
+    /// Like `rejoinAsPlanned`, and ends this region's sign-in sessions and access requests if `region` has taken over
+    /// anything. Since ``FeatureLevel/v0_13``.
+    case rejoinEndingSessions(region: String, plan: Digest, keepsHistory: Bool)
     /// Restores a ``ReplacedSecret``, if its name is free.
     case restoreReplaced(SecretReference)
 

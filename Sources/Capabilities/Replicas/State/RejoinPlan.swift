@@ -31,6 +31,9 @@ package struct RejoinPlan: Sendable {
     package var accounts: [AccountID]
     /// Always false below ``FeatureLevel/v0_9``.
     package var keepsHistory: Bool
+    /// Whether this region's sign-in sessions and access requests end. Always false below ``FeatureLevel/v0_13``, and
+    /// if nothing was taken over.
+    package var endsSessions: Bool
     /// A hash of what rejoins, which `apply` checks. The secrets are read-only, so hashing their names also covers
     /// their versions.
     package var stateDigest: Digest
@@ -102,9 +105,12 @@ extension ReplicaQueries {
                 difference.resource = resource
                 return difference
             }
+            let home = try store.sharedAccounts.home(in: txn)
+            let wasTakenOver =
+                !numbers.isEmpty || !deletions.isEmpty || home?.region == region && home?.isTakenOver == true
             return RejoinPlan(
                 secrets: secrets, parameters: parameters, accounts: try rejoiningAccounts(region, in: txn),
-                keepsHistory: keepsHistory,
+                keepsHistory: keepsHistory, endsSessions: try store.level(in: txn) >= .v0_13 && wasTakenOver,
                 stateDigest: try rejoinDigest(region, keepsHistory: keepsHistory, in: txn), resourceNumbers: numbers,
                 differences: deletions)
         }

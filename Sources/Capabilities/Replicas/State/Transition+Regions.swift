@@ -30,6 +30,8 @@ extension Transition {
         case .rejoin(let region): try rejoin(region, keepingHistory: false, in: &txn)
         case .rejoinAsPlanned(let region, let plan, let keepsHistory):
             try rejoin(region, as: plan, keepingHistory: keepsHistory, in: &txn)
+        case .rejoinEndingSessions(let region, let plan, let keepsHistory):
+            try rejoinEndingSessions(region, as: plan, keepingHistory: keepsHistory, in: &txn)
         case .restoreReplaced(let secret): try restoreReplaced(secret, in: &txn)
         case .settleAccounts(let region, let accounts): try settle(accounts, region: region, in: &txn)
         case .beginSession(let region): try beginSession(from: region, in: &txn)

@@ -221,6 +221,18 @@ extension Transition {
         return try rejoin(region, keepingHistory: keepingHistory, limit: limit, in: &txn)
     }
 
+    /// A repeated rejoin, which finds nothing left to do, ends no session.
+    mutating func rejoinEndingSessions(
+        _ region: String, as plan: Digest, keepingHistory: Bool, in txn: inout WriteTransaction
+    ) throws -> Outcome {
+        let wasTakenOver =
+            try takenOverHome(by: region, in: txn) != nil || !store.rows(HeldResource.all(of: region), in: txn).isEmpty
+            || !replicatedNumbers(limit: 1, in: txn, where: { $0.successor?.region == region }).isEmpty
+        let outcome = try rejoin(region, as: plan, keepingHistory: keepingHistory, in: &txn)
+        if wasTakenOver { try notifyObservers(.rejoined, in: &txn) }
+        return outcome
+    }
+
     /// Rejoins the accounts, and the first `limit` resources that were taken over.
     mutating func rejoin(_ region: String, keepingHistory: Bool, limit: Int = .max, in txn: inout WriteTransaction)
         throws -> Outcome

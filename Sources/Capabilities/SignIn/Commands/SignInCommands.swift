@@ -152,8 +152,15 @@ struct SignInCommands: AsyncParsableCommand {
         guard !result.otherRegions.isEmpty else { return }
         FileHandles.print(
             "Each region has its own sessions. Repeat this command on a node of: \(result.otherRegions.joined(separator: ", "))\n"
-        )
+                + OtherRegionAdvice.ifDown + "\n")
     }
+}
+
+/// Completes the advice to repeat a person's removal in other regions.
+package enum OtherRegionAdvice {
+    /// A former primary refuses changes of grants until its rejoin.
+    package static let ifDown =
+        "If a region is down, do so before clients return to it. After a promotion, rejoin it first."
 }
 
 extension QueryTransport {

@@ -12,6 +12,7 @@ extension SessionEnd: StateRow {
         case byOperator = 3
         case consoleSession = 4
         case byAccount = 5
+        case allSessions = 6
     }
 
     static let table = TableDescription.signIn
@@ -24,6 +25,9 @@ extension SessionEnd: StateRow {
     static func key(subjectDigest: [UInt8], in account: AccountID) -> RowKey<Self> {
         key(.byAccount, hashing: Array(account.description.utf8) + subjectDigest)
     }
+
+    /// The key of the time when a rejoin last ended all sessions. Written since ``FeatureLevel/v0_13``.
+    static var keyOfAllSessions: RowKey<Self> { RowKey(stored: [Prefix.allSessions.rawValue]) }
 
     /// The key of the time when the caller's revoked console session would have expired.
     static func key(consoleSession caller: Principal) -> RowKey<Self> {

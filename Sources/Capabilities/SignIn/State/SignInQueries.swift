@@ -64,13 +64,13 @@ package struct SignInQueries: Sendable {
         return members.contains(url) || members.contains("\(url):443") ? members : []
     }
 
-    /// Whether the operator or the account has ended the person's sessions since the provider authenticated them.
+    /// Whether the operator, the account or a rejoin has ended the person's sessions since the provider authenticated them.
     func wasEnded(
         _ person: Person, for account: AccountID, at level: FeatureLevel, in txn: borrowing some Transaction & ~Copyable
     ) throws -> Bool {
         let names = person.verifiedNames + (level >= .v0_10 ? person.otherNames : [])
         let accountKey = SessionEnd.key(subjectDigest: person.subjectDigest, in: account)
-        for key in names.map(SessionEnd.key(name:)) + [accountKey] {
+        for key in names.map(SessionEnd.key(name:)) + [accountKey, SessionEnd.keyOfAllSessions] {
             if let end = try store.get(key, in: txn), end.time >= person.verifiedAt { return true }
         }
         return false

@@ -57,10 +57,12 @@ extension Transition {
     }
 }
 
-/// Removes all sessions from a restored cluster, since some may have been ended after the snapshot was taken. The
-/// settings are kept.
+/// Removes all sessions from a restored cluster, since some may have been ended after the snapshot was taken. A
+/// rejoin ends them too, since people may have been removed in the region that took over. The settings are kept.
 private struct SignInRestoreObserver: StateObserver {
-    func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {}
+    func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+        if case .rejoined = event { try transition.endAllSignIns(in: &txn) }
+    }
 
     func separateFromOriginal(_ store: StateStore, in txn: inout WriteTransaction) throws {
         for key in try store.keys(SignInSession.all, in: txn).map(\.bytes) {

@@ -73,6 +73,12 @@ extension Transition {
         try put(SessionEnd(time: mutation.at), at: SessionEnd.key(subjectDigest: subjectDigest, in: account), in: &txn)
     }
 
+    mutating func endAllSignIns(in txn: inout WriteTransaction) throws {
+        try deleteSessions(try signIns(in: txn) { _ in true }, in: &txn)
+        // Without this row, a role selection form from before would still start a session.
+        try put(SessionEnd(time: mutation.at), at: SessionEnd.keyOfAllSessions, in: &txn)
+    }
+
     mutating func revokeConsoleSession(_ key: [UInt8], until time: Timestamp, in txn: inout WriteTransaction) throws {
         try put(SessionEnd(time: time), at: RowKey(stored: key), in: &txn)
         try advanceAccountRevision(in: &txn)

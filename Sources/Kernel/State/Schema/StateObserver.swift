@@ -1,6 +1,6 @@
 package import LMDB
 
-/// An event during a kernel command, at which capabilities may need to check or update their own rows.
+/// An event during a command, at which other capabilities may need to check or update their own rows.
 package enum StateEvent: Sendable {
     /// The identities of the mutation's account are about to change, other than in their last-used times. Nothing is
     /// written yet, so an observer may refuse.
@@ -18,6 +18,9 @@ package enum StateEvent: Sendable {
     case reverted
     /// The cluster has learned that a recovery gave up its nodes, and has become a superseded one.
     case superseded
+    /// The cluster has begun to follow a region that took over from it, and has missed what happened there meanwhile.
+    /// Since ``FeatureLevel/v0_13``.
+    case rejoined
 }
 
 /// Keeps a capability's rows consistent with the kernel's.
@@ -31,7 +34,7 @@ package protocol StateObserver: Sendable {
 }
 
 extension Transition {
-    mutating func notifyObservers(_ event: StateEvent, in txn: inout WriteTransaction) throws {
+    package mutating func notifyObservers(_ event: StateEvent, in txn: inout WriteTransaction) throws {
         for observer in store.schema.observers { try observer.handle(event, in: &self, &txn) }
     }
 }

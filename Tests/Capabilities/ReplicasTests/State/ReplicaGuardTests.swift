@@ -183,6 +183,9 @@ struct ReplicaGuardFormatTests {
         try expect(
             .rejoinAsPlanned(region: "r", plan: digest, keepsHistory: true),
             endsWith: [[31, 1, 114], digestBytes, [1]])
+        try expect(
+            .rejoinEndingSessions(region: "r", plan: digest, keepsHistory: true),
+            endsWith: [[46, 1, 114], digestBytes, [1]])
         try expect(.restoreReplaced(secret), endsWith: [[32], secretBytes])
         try expect(.setLevel(.v0_9, region: "r"), endsWith: [[45, 0, 8, 1, 114]])
         let row = RegionLevel(level: .v0_9).encoded

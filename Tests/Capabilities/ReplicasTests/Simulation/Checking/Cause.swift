@@ -43,7 +43,7 @@ struct Cause {
             case .beginPromotion, .takeOver: kind = .promotion
             case .promote: kind = .detachment
             case .accounts(.takePart): kind = .recovery
-            case .rejoinAsPlanned: kind = .rejoin
+            case .rejoinAsPlanned, .rejoinEndingSessions: kind = .rejoin
             case .settleDeliveries(let name, let settlements):
                 region = name
                 deliveredNumbers = settlements.filter { $0.result == .done }.map(\.resourceNumber)

@@ -65,7 +65,7 @@ extension LogGenerator {
             try deliver(30, .detached(requestIndex: replica?.requestIndex ?? 0), of: secret, from: peer)
             try propose(35, .removeReplicas(secret, regions: [peer]))
         }
-        for rejoin in 0..<3 where chance(60) {
+        for rejoin in 0..<4 where chance(60) {
             let peer = try connectedPeer()
             let secret = SecretReference.of(uniqueName())
             try propose(100, .createSecret(creation(of: secret), replicaRequest(peer)))
@@ -77,6 +77,7 @@ extension LogGenerator {
                 .region(.rejoin(region: peer)),
                 .region(.rejoinAsPlanned(region: peer, plan: plan.stateDigest, keepsHistory: plan.keepsHistory)),
                 .standby(.rejoin(region: peer, keepsHistory: plan.keepsHistory, resourceNumbers: plan.resourceNumbers)),
+                .region(.rejoinEndingSessions(region: peer, plan: plan.stateDigest, keepsHistory: plan.keepsHistory)),
             ]
             if chance(90) { try submit(rejoins[rejoin]) }
             try deliver(70, .stored(content), of: secret, from: peer)
