@@ -1,7 +1,7 @@
 package import API
 package import ArgumentParser
 internal import AuditRecords
-internal import Identities
+package import Identities
 internal import Node
 package import Operator
 package import State
@@ -54,6 +54,11 @@ package struct AccessRequestsCapability: SimpleCapability {
     package func addMetrics(to page: inout MetricsPage) {}
     package func findings() async throws -> [Finding] { [] }
     package func close() async {}
+}
+
+/// The ``Component`` that knows the personal logins, which the end of an approval always rotates.
+package protocol PersonalLoginRegistry: Component {
+    func hasLogin(matching pattern: SecretPattern, in account: AccountID) throws -> Bool
 }
 
 /// Gives the authorizer a person's approved requests.

@@ -11,6 +11,7 @@ enum ExposureAuditAction: String, DocumentedAuditAction {
 
     // System events
     case rotateAfterAccess = "RotateAfterAccess"
+    case rotateAfterLostRight = "RotateAfterLostRight"
 
     static let topic = "Exposed values"
 
@@ -24,6 +25,8 @@ enum ExposureAuditAction: String, DocumentedAuditAction {
             "An operator offboarded a person, and started the rotation of a secret that they know."
         case .rotateAfterAccess:
             "The cluster started the rotation of a secret, because an approved access to it has ended."
+        case .rotateAfterLostRight:
+            "The cluster started the rotation of a personal login, because `reader` has lost their last right to it."
         }
     }
 }

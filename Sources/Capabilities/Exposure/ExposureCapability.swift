@@ -2,13 +2,15 @@ package import API
 package import ArgumentParser
 package import Operator
 internal import Processes
+internal import Rotation
 package import State
 
 /// Finds the values that have to be changed: those that have leaked, and those that a person still knows.
 package struct ExposureCapability: SimpleCapability {
     package static var stateDescription: StateDescription {
         StateDescription(
-            commands: [UnrotatedValueCommand.self], tables: [.unrotatedValues], rows: [UnrotatedValue.self],
+            commands: [UnrotatedValueCommand.self, PutLoginHolders.self], tables: [.unrotatedValues],
+            rows: [UnrotatedValue.self, LoginHolders.self],
             salvage: {
                 $0.reportLostRows(
                     of: $0.store.tables[.unrotatedValues], content: "findings of values that were not rotated")
@@ -16,7 +18,8 @@ package struct ExposureCapability: SimpleCapability {
             comparisonRules: [
                 .decoding(UnrotatedValue.self) { _, value, _ in
                     RowSummary(type: "exposed-value", name: value.arn, uniqueID: value.requestID)
-                }
+                },
+                .exempt(LoginHolders.self, because: "the leader derives it from the grants"),
             ])
     }
     package static var services: [Service] { [.adminQueries(DescribePerson.self, ListExposedValues.self)] }
@@ -35,19 +38,26 @@ package struct ExposureCapability: SimpleCapability {
     }
 
     private let node: NodeContext
+    private let personalLogins: PersonalLoginList
 
-    package init(on node: NodeContext) { self.node = node }
+    package init(on node: NodeContext) {
+        self.node = node
+        personalLogins = PersonalLoginList(store: node.store)
+    }
 
     package func makeComponents() -> [any Component] {
         let codes = ExposureFindingCode.allCases
         return [
             ResourceFindings<Self>(codes: codes) { [store = node.store] in try UnrotatedValue.findings($0, in: store) },
-            PersonalLoginGuard(),
+            PersonalLoginGuard(list: personalLogins),
         ]
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] {
-        [RotationAfterAccess(node: node, services: services)]
+        [
+            RotationAfterAccess(node: node, services: services, personalLogins: personalLogins),
+            RotationAfterLostRight(node: node, services: services, list: personalLogins),
+        ]
     }
     package func addMetrics(to page: inout MetricsPage) {}
 

@@ -15,8 +15,8 @@ enum ExposureFindingCode: String, FindingCode {
                 meaning: """
                     An approved access has ended, and a value that the person saw [cannot be \
                     rotated](docs/use/requests.md#rotate-afterwards). For a [personal \
-                    login](docs/use/personal-logins.md#when-the-access-does-not-end), the rotation is also reported \
-                    once it is a minute late.
+                    login](docs/use/personal-logins.md#when-the-access-does-not-end), the end of any right counts, \
+                    and the rotation is also reported once it is a minute late.
                     """,
                 fix: "Change the value at its source, and store the new one. A personal login must be rotated.")
         case .valuePartlyRotated:

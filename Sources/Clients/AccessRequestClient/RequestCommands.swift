@@ -199,6 +199,8 @@ private struct RequestSummary: Encodable {
     let endedBy: String?
     let rotation: String?
     let rotationNote: String?
+    /// True or nil.
+    let sessionsMayRemain: Bool?
 
     init(_ json: JSONValue) {
         id = json["RequestId"]?.text ?? ""
@@ -221,6 +223,7 @@ private struct RequestSummary: Encodable {
         endedBy = json["EndedBy"]?.text
         rotation = json["Rotation"]?.text
         rotationNote = json["RotationNote"]?.text
+        sessionsMayRemain = json.isTrue("SessionsMayRemain") ? true : nil
     }
 
     var who: String { email ?? person }
@@ -234,6 +237,7 @@ private struct RequestSummary: Encodable {
 
     var stateText: String {
         let actor = state == "approved" ? approvedBy : endedBy
-        return state + (actor.map { " by \($0)" } ?? "") + (rotation.map { ", rotation \($0)" } ?? "")
+        let sessions = sessionsMayRemain == true ? ", open sessions may remain" : ""
+        return state + (actor.map { " by \($0)" } ?? "") + (rotation.map { ", rotation \($0)" } ?? "") + sessions
     }
 }

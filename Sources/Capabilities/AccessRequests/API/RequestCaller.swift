@@ -182,6 +182,7 @@ package struct RequestCaller: Sendable {
             json.member("EndedBy", ifPresent: request.endedBy)
             if request.rotation != .none { json.member("Rotation", "\(request.rotation)") }
             json.member("RotationNote", ifPresent: request.rotationNote)
+            if request.sessionsMayRemain { json.member("SessionsMayRemain", true) }
             json.member("IsOwn", isRequester(of: request))
             json.member("CanApprove", request.state == .pending && refusal(toAnswer: request) == nil)
             json.member("CanEnd", request.isOpen && canEnd(request))

@@ -59,9 +59,10 @@ enum CreateAccessRequest: RequestOperation {
                 .accessDenied, "Only a person who has signed in can request access. Run 'conclave login' first.")
         }
         guard !caller.areGrantsIgnored else { throw .grantsIgnored }
-        return try call.offload { () throws(APIError) in
-            try chooseGrant(for: right, on: pattern, input, caller)
-        }.flatMap { grant, terms throws(APIError) in
+        return try call.offload {
+            let (grant, terms) = try chooseGrant(for: right, on: pattern, input, caller)
+            return (grant, terms, try coversPersonalLogin(pattern, call))
+        }.flatMap { grant, terms, coversPersonalLogin throws(APIError) in
             let random = SHA256.hash(SecureRandom.bytes(16).span.bytes).hex.prefix(AccessRequestRecord.idByteCount / 2)
             let storesAddresses = try call.store.runQuery { try $0.level() } >= .v0_11
             let addresses = caller.addresses.filter { storesAddresses && $0 != person.email }
@@ -72,7 +73,8 @@ enum CreateAccessRequest: RequestOperation {
                 approvers: terms.approvers, rotatesAfter: terms.rotatesAfter, createdAt: call.now,
                 grantExpiresAt: grant.expiresAt.map { Timestamp(millisecondsSince1970: $0 * 1_000) },
                 approverList: terms.approverList,
-                unverifiedAddresses: Array(addresses.prefix(AccessRequestRecord.listCountMax)))
+                unverifiedAddresses: Array(addresses.prefix(AccessRequestRecord.listCountMax)),
+                coversPersonalLogin: coversPersonalLogin)
             let open = try call.store.runQuery { try $0.accessRequests.open(of: identity, in: call.account) }
             let duplicate = open.map(caller.current).first {
                 $0.state == .pending
@@ -83,6 +85,13 @@ enum CreateAccessRequest: RequestOperation {
             caller.addToAuditRecord((duplicate ?? request).id)
             if let duplicate { return .now(caller.response(duplicate)) }
             return try caller.propose(.create(request), on: request.id)
+        }
+    }
+
+    private static func coversPersonalLogin(_ pattern: SecretPattern, _ call: Call) throws(APIError) -> Bool {
+        let registries = call.services.state.components(of: (any PersonalLoginRegistry).self)
+        return try call.store.runQuery { store in
+            try store.level() >= .v0_13 && registries.contains { try $0.hasLogin(matching: pattern, in: call.account) }
         }
     }
 

@@ -3,8 +3,9 @@ internal import LMDB
 package import State
 
 extension TableDescription {
-    /// Holds the ``AccessRequestRecord``s. It is not replicated to other regions.
-    static let accessRequests = TableDescription(
+    /// Holds the ``AccessRequestRecord``s, and who has had a right to each personal login. It is not replicated to other
+    /// regions.
+    package static let accessRequests = TableDescription(
         "accessRequests", snapshotOrder: 33, sweep: .sealed(SweptTable(rawValue: 24)), verify: nil)
 }
 
@@ -25,7 +26,7 @@ package struct AccessRequestQueries: Sendable {
         try store.rows(AccessRequestRecord.key(isOpen: false, account))
     }
 
-    /// Returns the ended approvals whose grant asked for a rotation, until that is recorded; oldest first.
+    /// Returns the ended approvals that call for a rotation, until that is recorded; oldest first.
     package func awaitingRotation() throws -> [AccessRequestRecord] {
         try requests(in: .awaitingRotation, before: Timestamp(millisecondsSince1970: .max))
     }
@@ -82,7 +83,8 @@ private enum EndedRequests: RowGroup {
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws -> [Self: Timestamp]
     {
-        guard let request = try store.get(RowKey<AccessRequestRecord>(stored: key), in: txn),
+        guard key.starts(with: AccessRequestRecord.key(isOpen: false, nil).bytes),
+            let request = try store.get(RowKey<AccessRequestRecord>(stored: key), in: txn),
             let endedAt = request.endedAt
         else { return [:] }
         return request.removableAt.map { [.removable: $0] } ?? [.awaitingRotation: endedAt]

@@ -47,6 +47,8 @@ package struct AccessRequestRecord: Equatable, Sendable {
         }
     }
 
+    /// Begins each sentence of a ``rotationNote`` about sessions that its rotations may have left open.
+    package static let remainingSessionsPhrase = "Open sessions may remain"
     static let changedGrantCause = "a change of its grant"
     static let idByteCount = 16
     static let textByteCountMax = 2_000
@@ -77,6 +79,8 @@ package struct AccessRequestRecord: Equatable, Sendable {
     package internal(set) var approverList: [AccessGrant.Grantee]?
     /// The requester's addresses that the provider has not verified, in lower case. They only rule out approvers.
     var unverifiedAddresses: [String] = []
+    /// Whether the request covered a personal login when it was made. Its end then needs no ``rotatesAfter``.
+    package internal(set) var coversPersonalLogin = false
 
     package internal(set) var state = State.pending
     package internal(set) var approvedAt: Timestamp?
@@ -86,6 +90,8 @@ package struct AccessRequestRecord: Equatable, Sendable {
     package internal(set) var endedBy: String?
     package internal(set) var rotation = Rotation.none
     package internal(set) var rotationNote: String?
+
+    var sessionsMayRemain: Bool { rotationNote?.contains(Self.remainingSessionsPhrase) == true }
 
     package var isOpen: Bool { state == .pending || state == .approved }
 
@@ -119,7 +125,7 @@ package struct AccessRequestRecord: Equatable, Sendable {
         closed.state = isOver ? (state == .approved ? .expired : .lapsed) : newState
         closed.endedAt = isOver ? expiresAt : time
         closed.endedBy = isOver ? nil : name
-        closed.rotation = rotatesAfter && state == .approved ? .pending : .none
+        closed.rotation = (rotatesAfter || coversPersonalLogin) && state == .approved ? .pending : .none
         return closed
     }
 }
@@ -128,6 +134,7 @@ package struct AccessRequestRecord: Equatable, Sendable {
 
 extension AccessRequestRecord: StateRow {
     package static let table = TableDescription.accessRequests
+    package static let ownPrefixes: [[UInt8]] = [[1], [2]]
 
     var key: RowKey<Self> { Self.key(isOpen: isOpen, account, id) }
 
@@ -143,12 +150,23 @@ extension AccessRequestRecord: StateRow {
         case basic = 1
         /// Adds ``approverList`` and ``unverifiedAddresses``.
         case withLists = 2
+        /// Like `withLists`, for a request that ``coversPersonalLogin``.
+        case forPersonalLogin = 3
     }
 
-    private var format: Format { approverList == nil && unverifiedAddresses.isEmpty ? .basic : .withLists }
+    private var format: Format {
+        if coversPersonalLogin { return .forPersonalLogin }
+        return approverList == nil && unverifiedAddresses.isEmpty ? .basic : .withLists
+    }
 
     /// The feature level from which nodes can read this record.
-    var level: FeatureLevel { format == .basic ? .v0_10 : .v0_11 }
+    var level: FeatureLevel {
+        switch format {
+        case .basic: .v0_10
+        case .withLists: .v0_11
+        case .forPersonalLogin: .v0_13
+        }
+    }
 
     package func write(to bytes: inout [UInt8]) {
         bytes.write(format.rawValue)
@@ -164,7 +182,7 @@ extension AccessRequestRecord: StateRow {
         bytes.write(rotation.rawValue)
         for time in [grantExpiresAt, approvedAt, endedAt] { bytes.write(time) }
         for text in [approvedBy, endedBy, rotationNote] { bytes.write(optional: text) }
-        guard format == .withLists else { return }
+        guard format != .basic else { return }
         bytes.write(list: approverList ?? []) {
             $0.write($1.kind == .person)
             $0.write($1.name)
@@ -194,7 +212,8 @@ extension AccessRequestRecord: StateRow {
         approvedBy = try reader.optionalText(max: Self.textByteCountMax)
         endedBy = try reader.optionalText(max: Self.textByteCountMax)
         rotationNote = try reader.optionalText(max: Self.textByteCountMax)
-        guard storedFormat == .withLists else { return }
+        guard storedFormat != .basic else { return }
+        coversPersonalLogin = storedFormat == .forPersonalLogin
         let list = try reader.list(max: Self.listCountMax) { reader throws(DecodingFailure) in
             AccessGrant.Grantee(kind: try reader.flag() ? .person : .team, name: try reader.shortText())
         }

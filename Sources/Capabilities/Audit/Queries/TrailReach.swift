@@ -5,7 +5,8 @@ internal import Raft
 package import State
 
 /// How far back the cluster's audit records go. Every reader of the trail checks its period against this, so that it
-/// does not take a record that is gone for a call that never happened.
+/// does not take a record that is gone for a call that never happened. It also asks for its ``RegionGap``s, since
+/// each region records only the calls that it has answered.
 package struct TrailReach: Sendable {
     /// A period in which a node may have answered calls, and of which no record is left.
     struct Gap: Equatable, Sendable {
@@ -39,6 +40,10 @@ package struct TrailReach: Sendable {
 
     /// When the last gap ends; nil if the trail covers the cluster's whole life.
     package var gapsEnd: Timestamp? { gaps.map(\.end).max().map { Timestamp(millisecondsSince1970: $0) } }
+    /// When the cluster was last restored from a backup.
+    package var restoredAt: Timestamp? {
+        gaps.filter { $0.cause == .restored }.map(\.end).max().map { Timestamp(millisecondsSince1970: $0) }
+    }
     /// The time from which every node has its records; nil if no node has any.
     package var start: Timestamp? { gapsEnd ?? oldestRecordTime.map { Timestamp(millisecondsSince1970: $0) } }
 

@@ -60,7 +60,7 @@ struct SecretGrantOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The longest time that a request may ask for. Default: 1h.", valueName: "duration"))
     var maxDuration: String?
 
-    @Flag(help: "When an approved access ends, rotate the secrets that were read.")
+    @Flag(help: "When an approved access ends, rotate the secrets that were read. Personal logins rotate anyway.")
     var rotateAfter = false
 
     @Flag(help: "Let the grantees and approvers see the matching names.")

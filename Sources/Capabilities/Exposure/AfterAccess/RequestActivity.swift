@@ -9,18 +9,37 @@ internal import Processes
 internal import Secrets
 internal import State
 
+/// Why the audit trail may lack some calls.
+struct RecordGap: Sendable {
+    /// A sentence.
+    let reason: String
+    /// Whether the missing records may become readable again, as when a node restarts.
+    let isRetryable: Bool
+}
+
+extension TrailScanner {
+    /// Returns nil if the scans so far have seen every call since `start`.
+    mutating func gap(since start: Timestamp) async throws -> RecordGap? {
+        let gaps = gaps
+        let beginsInTime = await reach().start.map { $0 <= start } ?? false
+        let interruption = try await interruptions(since: start).first
+        let permanentReason = interruption ?? (beginsInTime ? nil : "The audit trail does not reach back far enough.")
+        return (permanentReason ?? gaps.sentences.first).map {
+            RecordGap(reason: $0, isRetryable: permanentReason == nil && gaps.isRetryable)
+        }
+    }
+}
+
 /// The versions that the requester read or wrote during one approved access, according to the audit trail.
 struct RequestActivity {
     /// Covers the difference between the clocks of nodes.
-    private static let clockMarginMilliseconds: Int64 = 60_000
+    static let clockMarginMilliseconds: Int64 = 60_000
 
     var accessedValues = AccessedValues()
     /// Describes each secret or parameter that the request may have covered, and that cannot be read.
     var unreadableResources: [String] = []
-    /// A sentence that says why the trail may lack some of the requester's calls; nil if it has them all.
-    var incompleteReason: String?
-    /// Whether the missing records may become readable again, as when a node restarts.
-    var isRetryable = false
+    /// Nil if the trail has all of the requester's calls.
+    let gap: RecordGap?
 
     init(of request: AccessRequestRecord, during access: ClosedRange<Timestamp>, on node: NodeContext) async throws {
         let person = PersonNames(subject: request.requester.subject, sessionNames: [request.requester.name])
@@ -34,12 +53,7 @@ struct RequestActivity {
         }
         // A batch may also have returned values that the person may read without an approval.
         for (arn, accessed) in candidates.byARN where request.covers(arn) { accessedValues.add(accessed, of: arn) }
-        let gaps = scanner.gaps
-        let beginsInTime = await scanner.reach().start.map { $0 <= access.lowerBound } ?? false
-        let interruption = try await scanner.interruptions(since: access.lowerBound).first
-        let permanentReason = interruption ?? (beginsInTime ? nil : "The audit trail does not reach back far enough.")
-        incompleteReason = permanentReason ?? gaps.sentences.first
-        isRetryable = permanentReason == nil && gaps.isRetryable
+        gap = try await scanner.gap(since: access.lowerBound)
     }
 
     /// Whether the call may have used the request's approval.
@@ -67,7 +81,7 @@ struct RequestActivity {
                 of: request.account, createdUntil: end, includesParameters: request.right == .admin)
         }
         for arn in resources.arns where request.covers(arn) {
-            accessedValues.add(AccessedVersions(anyVersionUntil: end, lastAccessedAt: end), of: arn)
+            accessedValues.add(.anything(until: end), of: arn)
         }
         unreadableResources = resources.unreadable
     }

@@ -1,8 +1,6 @@
 internal import API
 internal import AccessRequests
-internal import AuditRecords
-internal import AuditTrail
-internal import Crypto
+internal import Audit
 internal import Identities
 internal import Logging
 internal import Operator
@@ -11,7 +9,8 @@ internal import Rotation
 internal import Secrets
 internal import State
 
-/// Rotates the values that a person read or wrote during an approved access once it ends, if the grant asks for it.
+/// Rotates the values that a person read or wrote during an approved access once it ends: personal logins
+/// always, and the others if the grant asks for it.
 ///
 /// A request waits in the state until the result is recorded. Everything else follows from the audit trail and the
 /// secrets' versions, so the next leader starts over without rotating anything again.
@@ -21,54 +20,22 @@ struct RotationAfterAccess: LeaderTask {
     /// Completes "It is not rotated because ...".
     private static let unreadableReason = "the leader cannot read it"
     /// Lets the calls that were running at the end of the access write their records.
-    private static let recordDelayMilliseconds: Int64 = 2_000
+    static let recordDelayMilliseconds: Int64 = 2_000
     /// How long a session from AssumeRole can outlast the early end of an administrator's access. It does if it was
     /// opened before feature level 10, or if the administrator made a role trust them directly.
     private static let derivedSessionMilliseconds: Int64 = 3_600_000
 
-    /// The leader's in-memory progress on one request.
-    private struct RequestProgress {
-        /// The values that may still need a rotation, by ARN.
-        var pending: [String: AccessedVersions] = [:]
-        var isSearchFinished = false
-        var nextSearchAt: Timestamp?
-        var fallbackReason: String?
-        /// The name of each value that cannot be rotated, with the reason.
-        var unrotated: [String: String] = [:]
-        var partlyRotated: Set<String> = []
-        var replacedCount = 0
-        /// When each value first failed to be read, by ARN.
-        var unreadableSince: [String: Timestamp] = [:]
-        /// The names of the shared logins, whose sessions no rotation ends.
-        var sharedLogins: Set<String> = []
-        var deletedSecrets: Set<String> = []
-        /// Since when each personal login waits for its rotation, and the cause that its finding names, by ARN.
-        var waitingLogins: [String: (since: Timestamp, reportedReason: String?)] = [:]
-
-        var hasRoomForFinding: Bool { unrotated.count + partlyRotated.count <= unrotatedPerRequestMax }
-    }
-
     let node: NodeContext
     let services: Services
-
-    /// How long to wait for an unreachable node's records or an unreadable value, and between the two rotations of
-    /// alternating users.
-    private var graceMilliseconds: Int64 { services.allowsShortSchedules ? 5_000 : 300_000 }
-
-    /// How long the rotation of a personal login may take before it is a finding.
-    private var overdueMilliseconds: Int64 { services.allowsShortSchedules ? 5_000 : 60_000 }
+    let personalLogins: PersonalLoginList
 
     func run(with state: StateHandle) async {
         var progress: [String: RequestProgress] = [:]
         var monitor = UnrotatedValueMonitor()
-        var delay = Duration.zero
-        let delayMax = Duration.seconds(services.allowsShortSchedules ? 1 : 60)
+        var pace = ExposurePace(services, delayMax: .seconds(60))
         await PeriodicTask("rotate values after an access", state, node.logger).run(every: .zero) {
-            await state.sleep(delay)
-            try Task.checkCancellation()
-            let start = ContinuousClock.now
-            // Comparing values decrypts them, so the task sleeps ten times as long as it has run, also after a failure.
-            defer { delay = min(max(.seconds(1), (.now - start) * 10), delayMax) }
+            let start = try await pace.wait(state)
+            defer { pace.finish(workSince: start) }
             let requests = try state.store.accessRequests.awaitingRotation()
             progress = progress.filter { id, _ in requests.contains { $0.id == id } }
             var requestError: (any Error)?
@@ -93,14 +60,18 @@ struct RotationAfterAccess: LeaderTask {
             let searchedUntil = max(end, min(searchEnd, state.now.adding(milliseconds: -Self.recordDelayMilliseconds)))
             var activity = try await RequestActivity(
                 of: request, during: min(request.approvedAt ?? end, end)...searchedUntil, on: node)
-            progress.nextSearchAt = state.now.adding(milliseconds: graceMilliseconds / 10)
-            let waitsForRecords = activity.isRetryable && state.now < searchEnd.adding(milliseconds: graceMilliseconds)
-            if let incompleteReason = activity.incompleteReason, !waitsForRecords {
+            progress.nextSearchAt = state.now.adding(milliseconds: services.graceMilliseconds / 10)
+            let waitsForRecords =
+                activity.gap?.isRetryable == true
+                && state.now < searchEnd.adding(milliseconds: services.graceMilliseconds)
+            if let gap = activity.gap, !waitsForRecords {
                 try await activity.addEverything(coveredBy: request, until: searchedUntil, in: state.store)
-                progress.fallbackReason = incompleteReason
-                for name in activity.unreadableResources { progress.unrotated[name] = Self.unreadableReason }
+                progress.fallbackReason = gap.reason
+                for name in activity.unreadableResources where request.rotatesAfter {
+                    progress.unrotated[name] = Self.unreadableReason
+                }
             }
-            progress.pending.merge(activity.accessedValues.byARN) { $1 }
+            progress.pending.merge(try await valuesToRotate(activity.accessedValues, after: request, &progress)) { $1 }
             progress.isSearchFinished = !waitsForRecords && searchedUntil == searchEnd
         }
         try await state.catchUpUnlessStalled()
@@ -116,8 +87,43 @@ struct RotationAfterAccess: LeaderTask {
         }
         guard progress.isSearchFinished, progress.pending.isEmpty else { return }
         let result = AccessRequestCommand.recordRotation(
-            request.id, succeeded: progress.unrotated.isEmpty, note: Self.note(on: progress))
+            request.id, succeeded: progress.unrotated.isEmpty, note: progress.note)
         try await state.proposeAndWait(Command(result), in: request.account).throwIfRefused()
+    }
+
+    /// Selects what the end of a request rotates.
+    ///
+    /// A personal login also counts if the person has read it by another right, which they have lost meanwhile.
+    private func valuesToRotate(
+        _ accessed: AccessedValues, after request: AccessRequestRecord, _ progress: inout RequestProgress
+    ) async throws -> [String: AccessedVersions] {
+        let person = request.requester
+        let (logins, keptARNs) = try await runBlocking {
+            let logins = try personalLogins.logins(in: request.account).filter { request.covers($0.arn) }
+            guard !logins.isEmpty else { return (logins, Set<String>()) }
+            let rights = try LoginRights(services)
+            return (logins, Set(try logins.filter { try rights.mayRead($0, asSubject: person.subject) }.map(\.arn)))
+        }
+        let lost = logins.filter { !keptARNs.contains($0.arn) }
+        var values = accessed
+        if let start = lost.map(\.passwordCreatedAt).min() {
+            var scanner = try await TrailScanner(on: node, for: .operator)
+            var reads = LoginReads()
+            try await reads.add(of: lost, since: start, from: &scanner)
+            for login in lost {
+                for (reader, versions) in reads.byARN[login.arn] ?? [:]
+                where reader.isPerson(subject: person.subject, name: person.name) && login.isOpen(to: versions)
+                    && versions.lastAccessedAt <= request.endedAt ?? versions.lastAccessedAt
+                {
+                    values.add(versions, of: login.arn)
+                }
+            }
+        }
+        let lostARNs = Set(lost.map(\.arn))
+        let selected = values.byARN.filter { request.rotatesAfter || lostARNs.contains($0.key) }
+        progress.keptLogins = Set(logins.filter { keptARNs.contains($0.arn) && selected[$0.arn] == nil }.map(\.name))
+        progress.leavesOtherValues = values.byARN.keys.contains { selected[$0] == nil && !keptARNs.contains($0) }
+        return selected
     }
 
     /// Takes the next step for one value.
@@ -149,7 +155,7 @@ struct RotationAfterAccess: LeaderTask {
             // A repair of the node may make the value readable again.
             let since = progress.unreadableSince[arn] ?? state.now
             progress.unreadableSince[arn] = since
-            guard state.now >= since.adding(milliseconds: graceMilliseconds) else { return false }
+            guard state.now >= since.adding(milliseconds: services.graceMilliseconds) else { return false }
             node.logger.warning(
                 "a value cannot be read, so it is not rotated after an access",
                 metadata: ["arn": "\(arn)", "error": "\(error)"])
@@ -166,6 +172,9 @@ struct RotationAfterAccess: LeaderTask {
             progress.sharedLogins.insert(key.name.rawValue)
         }
         guard let value = exposed else {
+            if loginKind == .personal, let remark = try state.store.exposure.rotationRemark(on: arn) {
+                progress.remarks.insert(remark)
+            }
             if let name = try state.store.exposure.nameIfDeleted(arn) { progress.deletedSecrets.insert(name) }
             if try state.store.level() >= .v0_11, progress.replacedCount < Self.unrotatedPerRequestMax {
                 try await recordReplaced(arn, accessed, after: request, with: state)
@@ -186,12 +195,14 @@ struct RotationAfterAccess: LeaderTask {
         case .ready(let report):
             let lastRotatedAt = report.rotation.lastRotatedAt ?? Timestamp(millisecondsSince1970: 0)
             isRotated = lastRotatedAt > accessed.lastAccessedAt
-            let token = try nextToken(for: report, after: request)
+            let token = try state.store.exposure.nextToken(for: report, after: request.id)
             if let token, value.state != .partlyChanged || !isRotated {
                 // Applications get time to read the new login before the previous one ends.
                 let pauses = value.state == .previousLogin && !isPersonal
-                let pauseEnd = lastRotatedAt.adding(milliseconds: pauses ? graceMilliseconds : 0)
-                if !isInUse, state.now >= pauseEnd { try await start(report, token, after: request, with: state) }
+                let pauseEnd = lastRotatedAt.adding(milliseconds: pauses ? services.graceMilliseconds : 0)
+                if !isInUse, state.now >= pauseEnd, try await state.startRotation(of: report, token: token) {
+                    node.recordRotation(of: report, .rotateAfterAccess, ["accessRequest": request.id])
+                }
                 return false
             }
             reason = isRotated ? "its rotation has not replaced it" : "its rotation was abandoned"
@@ -215,55 +226,12 @@ struct RotationAfterAccess: LeaderTask {
     ) async throws {
         let waiting = progress.waitingLogins[value.arn] ?? (state.now, nil)
         progress.waitingLogins[value.arn] = waiting
-        guard state.now >= waiting.since.adding(milliseconds: overdueMilliseconds), value.state != .partlyChanged,
+        guard state.now >= waiting.since.adding(milliseconds: services.overdueMilliseconds),
+            value.state != .partlyChanged,
             let reason = rotatability.delayReason, reason != waiting.reportedReason
         else { return }
         try await record(value, because: reason, after: request, with: state)
         progress.waitingLogins[value.arn]?.reportedReason = reason
-    }
-
-    /// Returns the version ID for the request's first or second rotation of a secret; nil if both have happened, or
-    /// somebody has abandoned one. The IDs are derived from the request, so no leader repeats a rotation.
-    private func nextToken(for report: RotationReport, after request: AccessRequestRecord) throws -> VersionID? {
-        let address = SecretAddress(key: report.record.key)
-        let record = try node.store.secrets.record(at: address, withDeprecated: true)
-        for number in 1...2 {
-            let seed = "\(request.id) \(report.record.number) \(number)"
-            let token = VersionID(String(SHA256.hash(seed.utf8.span.bytes).hex.prefix(32)))
-            if report.rotation.events.contains(where: { $0.kind == .abandoned && $0.token == token }) { return nil }
-            if record?.version(token) == nil { return token }
-        }
-        return nil
-    }
-
-    private func start(
-        _ report: RotationReport, _ token: VersionID, after request: AccessRequestRecord, with state: StateHandle
-    )
-        async throws
-    {
-        guard try await state.startRotation(of: report, token: token), let trail = node.trail,
-            trail.recording.isRecordingCalls
-        else { return }
-        var fields = AuditFields(.act, ExposureAuditAction.rotateAfterAccess, ["accessRequest": request.id])
-        fields.add(secret: node.store.secrets.arn(of: report.record))
-        trail.recordEvent(fields.with(.ok))
-    }
-
-    private static func note(on progress: RequestProgress) -> String {
-        var sentences =
-            progress.fallbackReason.map { ["\($0) So everything that the request covered counts as read."] } ?? []
-        if !progress.unrotated.isEmpty {
-            let list = progress.unrotated.sorted(by: <).map { "\($0) (\($1))" }.joined(separator: ", ")
-            sentences.append("\(progress.unrotated.count) not rotated: \(list).")
-        }
-        if !progress.partlyRotated.isEmpty {
-            sentences.append("Partly rotated: \(progress.partlyRotated.sorted().joined(separator: ", ")).")
-        }
-        if !progress.deletedSecrets.isEmpty {
-            sentences.append(ExposureQueries.deletedSecretsText(progress.deletedSecrets))
-        }
-        if !progress.sharedLogins.isEmpty { sentences.append(LoginKind.remainingSessionsText(progress.sharedLogins)) }
-        return sentences.joined(separator: " ")
     }
 
     // MARK: Unrotated values
@@ -273,12 +241,9 @@ struct RotationAfterAccess: LeaderTask {
     )
         async throws
     {
-        let earlier = try state.store.get(UnrotatedValue.key(of: value.arn))
-        let versionIDs = (earlier?.versionIDs ?? []).filter { !value.versionIDs.contains($0) } + value.versionIDs
         let row = UnrotatedValue(
-            account: value.account, arn: value.arn, versionIDs: versionIDs.suffix(UnrotatedValue.versionCountMax),
-            requestID: request.id, person: request.requester.name, reason: reason,
-            isPartial: value.state == .partlyChanged, since: request.endedAt ?? state.now)
+            value, after: try state.store.get(UnrotatedValue.key(of: value.arn)), requestID: request.id,
+            person: request.requester.name, reason: reason, since: request.endedAt ?? state.now)
         try await state.proposeAndWait(Command(UnrotatedValueCommand.put(row))).throwIfRefused()
     }
 

@@ -45,17 +45,19 @@ extension UnrotatedValue {
         }
     }
 
+    private var origin: String { requestID.isEmpty ? "their right to read it" : "the access request \(requestID)" }
+
     private func finding(forPersonalLogin name: String) -> Finding {
         Finding(
             ExposureFindingCode.valueNotRotated, subject: arn, owner: .secret(account, arn: arn),
-            text: "\(person.asOneLine) can still use the database, although the access request \(requestID) has ended. "
+            text: "\(person.asOneLine) can still use the database, although \(origin) has ended. "
                 + "The personal login is not rotated because \(reason).",
             advice: "Fix that cause. Then run in the secret's primary region: conclave secret rotate \(name)",
             since: since, isConfidential: true)
     }
 
     private var finding: Finding {
-        let exposure = "\(person.asOneLine) may know this value from the access request \(requestID), which has ended."
+        let exposure = "\(person.asOneLine) may know this value from \(origin), which has ended."
         return Finding(
             isPartial ? ExposureFindingCode.valuePartlyRotated : .valueNotRotated, subject: arn,
             owner: isSecret ? .secret(account, arn: arn) : .resource(account, arn: arn),

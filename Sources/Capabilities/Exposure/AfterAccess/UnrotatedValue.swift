@@ -17,6 +17,7 @@ struct UnrotatedValue: Equatable, Sendable {
     let account: AccountID
     let arn: String
     var versionIDs: [String]
+    /// Empty for a personal login after the loss of another right than an approval.
     let requestID: String
     let person: String
     /// Completes "It is not rotated because ...".
@@ -30,6 +31,19 @@ struct UnrotatedValue: Equatable, Sendable {
 
     var isSecret: Bool { arn.contains(":secretsmanager:") }
     var accessed: AccessedVersions { AccessedVersions(versionIDs: Set(versionIDs), lastAccessedAt: since) }
+}
+
+extension UnrotatedValue {
+    /// - Parameter earlier: The value's stored row, whose versions stay known.
+    init(
+        _ value: ExposedValue, after earlier: Self?, requestID: String, person: String, reason: String, since: Timestamp
+    ) {
+        let versionIDs = (earlier?.versionIDs ?? []).filter { !value.versionIDs.contains($0) } + value.versionIDs
+        self.init(
+            account: value.account, arn: value.arn, versionIDs: versionIDs.suffix(Self.versionCountMax),
+            requestID: requestID, person: person, reason: reason, isPartial: value.state == .partlyChanged, since: since
+        )
+    }
 }
 
 extension UnrotatedValue: StateRow {
@@ -59,7 +73,7 @@ extension UnrotatedValue: StateRow {
             since: try reader.timestamp(), replacedAt: format == Self.format ? nil : try reader.timestamp())
     }
 
-    fileprivate static func text(_ reader: inout ByteReader) throws(DecodingFailure) -> String {
+    static func text(_ reader: inout ByteReader) throws(DecodingFailure) -> String {
         try reader.text(max: textByteCountMax)
     }
 }
@@ -70,7 +84,7 @@ extension TableDescription {
         "unrotatedValues", snapshotOrder: 35, sweep: .sealed(SweptTable(rawValue: 26)), verify: nil)
 }
 
-/// Changes the table of unrotated values. Only the leader's ``RotationAfterAccess`` proposes it.
+/// Changes the table of unrotated values. Only the leader's tasks propose it.
 enum UnrotatedValueCommand: Equatable, Sendable {
     case put(UnrotatedValue)
     case remove(arn: String)

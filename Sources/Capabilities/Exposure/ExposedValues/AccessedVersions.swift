@@ -10,6 +10,9 @@ struct AccessedVersions: Equatable, Sendable {
     var anyVersionUntil: Timestamp?
     var lastAccessedAt: Timestamp
 
+    /// Stands for somebody who could read every version until that time.
+    static func anything(until end: Timestamp) -> Self { Self(anyVersionUntil: end, lastAccessedAt: end) }
+
     mutating func merge(_ other: AccessedVersions) {
         versionIDs.formUnion(other.versionIDs)
         anyVersionUntil = [anyVersionUntil, other.anyVersionUntil].compactMap { $0 }.max()

@@ -1,3 +1,4 @@
+internal import AccessRequests
 internal import LMDB
 internal import Rotation
 internal import Secrets
@@ -54,6 +55,7 @@ extension ExposureQueries {
 extension LoginKind {
     /// The sentence for the reports that name shared logins.
     static func remainingSessionsText(_ names: some Sequence<String>) -> String {
-        "Open sessions may remain, since a new password ends none: \(names.sorted().joined(separator: ", "))."
+        "\(AccessRequestRecord.remainingSessionsPhrase), since a new password ends none: "
+            + "\(names.sorted().joined(separator: ", "))."
     }
 }

@@ -1,4 +1,7 @@
 internal import API
+internal import AuditRecords
+internal import AuditTrail
+internal import Crypto
 internal import LMDB
 internal import Operator
 internal import Rotation
@@ -63,6 +66,8 @@ enum Rotatability: Sendable {
         }
     }
 
+    var isHeld: Bool { if case .held = self { true } else { false } }
+
     /// Why a rotation that can still succeed has not done so yet. Completes "It is not rotated because ...".
     var delayReason: String? {
         switch self {
@@ -71,6 +76,33 @@ enum Rotatability: Sendable {
         case .ready: "its rotation has not started"
         case .impossible: nil
         }
+    }
+}
+
+extension ExposureQueries {
+    /// Returns the version ID for the first or second rotation of a secret for one cause; nil if both have happened, or
+    /// somebody has abandoned one. The IDs are derived from the cause, so no leader repeats a rotation.
+    func nextToken(for report: RotationReport, after cause: String) throws -> VersionID? {
+        let record = try store.secrets.record(at: SecretAddress(key: report.record.key), withDeprecated: true)
+        for number in 1...2 {
+            let seed = "\(cause) \(report.record.number) \(number)"
+            let token = VersionID(String(SHA256.hash(seed.utf8.span.bytes).hex.prefix(32)))
+            if report.rotation.events.contains(where: { $0.kind == .abandoned && $0.token == token }) { return nil }
+            if record?.version(token) == nil { return token }
+        }
+        return nil
+    }
+}
+
+extension NodeContext {
+    /// Records in the audit trail that the cluster has started a rotation by itself.
+    func recordRotation(
+        of report: RotationReport, _ action: ExposureAuditAction, _ details: KeyValuePairs<String, String?>
+    ) {
+        guard let trail, trail.recording.isRecordingCalls else { return }
+        var fields = AuditFields(.act, action, details)
+        fields.add(secret: store.secrets.arn(of: report.record))
+        trail.recordEvent(fields.with(.ok))
     }
 }
 

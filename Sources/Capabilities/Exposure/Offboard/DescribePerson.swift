@@ -11,6 +11,7 @@ internal import NIOCore
 internal import Node
 internal import Operator
 internal import Processes
+internal import Rotation
 internal import SignIn
 internal import State
 
@@ -94,10 +95,10 @@ struct DescribePerson: AdminQuery {
             try await scanner.scanRemainingRecords(Self.signIns(by: found.sessionNames.sorted(), in: account)) {
                 let fields = $0.record.fields
                 guard SignInIdentity(signIn: fields, settings)?.subject == found.subject else { return }
-                recordedTeams.formUnion(Self.teams(atSignIn: fields))
+                recordedTeams.formUnion(fields.teamsAtSignIn)
             }
         }
-        let (access, snapshots) = try await runBlocking { [cursor, recordedTeams] in
+        var (access, snapshots) = try await runBlocking { [cursor, recordedTeams] in
             var access = try self.access(cursor, sessions: sessions, requests: requests, in: account, services)
             let earlier = past.snapshots.filter { [access] in $0.content.describes(access) }
             let earlierTeams = earlier.compactMap(\.content.teams)
@@ -129,10 +130,30 @@ struct DescribePerson: AdminQuery {
                 )
             )
         }
+        if !isTrailComplete || gapEnd != nil || !access.otherRegions.isEmpty {
+            let covered = try await runBlocking { [access] in
+                try Self.personalLogins(coveredBy: access.grants, services)
+            }
+            let arns = await viewer.describableARNs(among: covered).sorted()
+            if !arns.isEmpty { access.assumedLogins = .init(arns: arns, until: services.now().millisecondsSince1970) }
+        }
         if let trail = node.trail, trail.recording.isRecordingCalls {
             for fields in snapshots { _ = try await trail.recordEvent(fields).get() }
         }
         return Answer(access: access)
+    }
+
+    /// Leaves out an administrator's grant, which covers everybody's login.
+    private static func personalLogins(coveredBy grants: [PersonAccess.Grant], _ services: Services) throws -> [String]
+    {
+        let list = services.state.component(PersonalLoginGuard.self).list
+        var arns: [String] = []
+        for (account, grants) in Dictionary(grouping: grants, by: \.account) {
+            let patterns = grants.compactMap { $0.pattern.flatMap { try? SecretPattern($0) } }
+            let logins = try AccountID(account).map(list.logins) ?? []
+            arns += logins.filter { login in patterns.contains { $0.matches(login.name) } }.map(\.arn)
+        }
+        return arns
     }
 
     /// Returns one audit record for each of the accounts, and for each account of a grant.
@@ -146,14 +167,6 @@ struct DescribePerson: AdminQuery {
                 teams: person.teams, grants: grantsByAccount[account] ?? []
             ).auditFields(in: account)
         }
-    }
-
-    /// Returns the teams in the record of a sign-in. Records from before release 0.12.0 have none.
-    private static func teams(atSignIn fields: AuditFields) -> [String] {
-        let prefix = "teams="
-        guard let detail = fields.values(.detail).first(where: { $0.hasPrefix(prefix) }) else { return [] }
-        let json = String(detail.dropFirst(prefix.count))
-        return (try? JSONText.value([String].self, from: SecretBytes(utf8: json))) ?? []
     }
 
     /// Selects the successful sign-ins under any of the names.
@@ -203,6 +216,16 @@ struct DescribePerson: AdminQuery {
             + (account == nil ? "" : " in your account")
             + (isTrailComplete ? "" : ", but the audit trail is off or incomplete")
             + (similar.isEmpty ? "; try their subject" : "; did you mean \(similar.joined(separator: " or "))?")
+    }
+}
+
+extension AuditFields {
+    /// The teams in the record of a sign-in. Records from before release 0.12.0 have none.
+    var teamsAtSignIn: [String] {
+        let prefix = "teams="
+        guard let detail = values(.detail).first(where: { $0.hasPrefix(prefix) }) else { return [] }
+        return (try? JSONText.value([String].self, from: SecretBytes(utf8: String(detail.dropFirst(prefix.count)))))
+            ?? []
     }
 }
 

@@ -45,7 +45,7 @@ extension ListExposedValues {
         var accessed = AccessedValues()
         for arn in arns {
             if !readableARNs.contains(arn), await !viewer.canDescribe(arn) { continue }
-            accessed.add(AccessedVersions(anyVersionUntil: end, lastAccessedAt: end), of: arn)
+            accessed.add(.anything(until: end), of: arn)
         }
         var page = try await runBlocking { [accessed] in Self.page(of: accessed, for: viewer, services) }
         page.possibleValues = exchange(&page.values, with: [])

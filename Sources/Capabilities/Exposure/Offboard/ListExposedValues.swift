@@ -30,6 +30,20 @@ struct ListExposedValues: AdminQuery {
         let notRotatableReason: String?
         /// True if only a rotation ends the access; otherwise nil.
         var isPersonalLogin: Bool?
+        /// True for one of the ``AssumedLogins`` that no record shows; otherwise nil.
+        var isAssumed: Bool?
+        /// True if the end of the person's rights starts the rotation; otherwise nil.
+        var rotatesByItself: Bool?
+    }
+
+    /// Personal logins that count as read, without a record.
+    struct AssumedLogins: Codable, Sendable {
+        /// Keeps one request small.
+        static let countPerQueryMax = 250
+
+        var arns: [String]
+        /// In milliseconds since 1970.
+        let until: Int64
     }
 
     struct Key: Codable, Sendable {
@@ -46,6 +60,8 @@ struct ListExposedValues: AdminQuery {
         var possibleValues: [Value]?
         /// The names of the shared logins that the person knew, rotated or not. Their sessions may still be open.
         var sharedLogins: [String]?
+        /// What the rotations that have ended the person's personal logins have to tell.
+        var rotationRemarks: [RotationRemark]?
         /// The names of the secrets that the person knew, and that are gone. Their values may still work elsewhere.
         var deletedSecrets: [String]?
         var accessKeys: [Key] = []
@@ -73,6 +89,8 @@ struct ListExposedValues: AdminQuery {
     /// With these members of a ``PossibleAccess``, the query lists what the person could have read unrecorded.
     var account: String?
     var patterns: [String]?
+    /// With this member of a ``PersonAccess``, the query lists those of the logins that are not rotated since.
+    var assumedLogins: AssumedLogins?
     var nextToken: String?
 
     func send(_ node: AdminClient) throws -> Answer { try node.query(self) }
@@ -83,6 +101,7 @@ struct ListExposedValues: AdminQuery {
             throw CommandFailure("give the subject and the session names that DescribePerson returns")
         }
         if let patterns { return try await possibleValues(matching: patterns, for: viewer, on: node) }
+        if let assumedLogins { return try await values(of: assumedLogins, for: viewer, on: node) }
         let person = PersonNames(subject: subject, sessionNames: sessionNames)
         let account = viewer.account?.description
         var scanner = try await TrailScanner(on: node, for: viewer, isLaterPage: nextToken != nil)
@@ -108,6 +127,10 @@ struct ListExposedValues: AdminQuery {
         let services = try node.services()
         var page = try await runBlocking { [accessedValues, createdKeys, givenGrants] in
             var page = Self.page(of: accessedValues, for: viewer, services)
+            let endsLogins = try services.state.store.level() >= .v0_13
+            for index in page.values.indices where endsLogins && page.values[index].isPersonalLogin == true {
+                page.values[index].rotatesByItself = true
+            }
             page.accessKeys = try Self.keys(createdKeys, services)
             page.givenGrants = try givenGrants.remaining(at: services.now()) {
                 try services.identities.account($0)?.identities
@@ -117,11 +140,30 @@ struct ListExposedValues: AdminQuery {
         if nextToken == nil {
             page.trailStart = await scanner.reach().start.map(Self.text)
             page.warnings += try await scanner.interruptions(since: nil)
+            try await scanner.addRegionGaps(for: query)
         }
         page.warnings += scanner.gaps.sentences
         page.isIncomplete = scanner.isOff || !page.warnings.isEmpty
         page.nextToken = next.map(PageCursor.encode)
         return page
+    }
+
+    private func values(of logins: AssumedLogins, for viewer: Viewer, on node: NodeContext) async throws -> Answer {
+        let services = try node.services()
+        guard logins.arns.count <= AssumedLogins.countPerQueryMax, (0...Int64.max / 2).contains(logins.until) else {
+            throw CommandFailure("give the logins as DescribePerson returns them")
+        }
+        try await node.member.stateHandle.catchUpUnlessStalled()
+        let arns = await viewer.describableARNs(among: logins.arns)
+        return try await runBlocking {
+            var accessed = AccessedValues()
+            for arn in arns where try services.state.store.exposure.loginKind(of: arn) == .personal {
+                accessed.add(.anything(until: Timestamp(millisecondsSince1970: logins.until)), of: arn)
+            }
+            var page = Self.page(of: accessed, for: viewer, services)
+            for index in page.values.indices { page.values[index].isAssumed = true }
+            return page
+        }
     }
 
     static func page(of accessedValues: AccessedValues, for viewer: Viewer, _ services: Services) -> Answer {
@@ -141,6 +183,13 @@ struct ListExposedValues: AdminQuery {
                 page.sharedLogins = (page.sharedLogins ?? []) + [key.name.rawValue]
             }
             guard let value = values.removeValue(forKey: arn) else {
+                if loginKind == .personal, !unreadableARNs.contains(arn) {
+                    do {
+                        if let remark = try store.exposure.rotationRemark(on: arn) {
+                            page.rotationRemarks = (page.rotationRemarks ?? []) + [remark]
+                        }
+                    } catch { unreadableARNs.append(arn) }
+                }
                 if let name = try? store.exposure.nameIfDeleted(arn) {
                     page.deletedSecrets = (page.deletedSecrets ?? []) + [name]
                 }

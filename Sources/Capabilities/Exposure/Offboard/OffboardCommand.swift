@@ -38,7 +38,8 @@ package struct OffboardCommand: AsyncParsableCommand {
     @Flag(
         help: """
             Rotate the secrets that the person read or wrote, if they have a rotation, and wait for it. With \
-            alternating users or Valkey that takes two rotations, after which applications must read the secret again.
+            alternating users or Valkey that takes two rotations, after which applications must read the secret again. \
+            A personal login that they read is rotated without this flag too.
             """)
     var rotate = false
 

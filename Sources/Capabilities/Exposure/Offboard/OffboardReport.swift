@@ -62,7 +62,7 @@ struct OffboardReport: Encodable {
         }
         let rows = exposure.values.map { value in
             [
-                value.account, value.name, value.state.rawValue, value.lastSeen,
+                value.account, value.name, value.state.rawValue, value.isAssumed == true ? "no record" : value.lastSeen,
                 advice(on: value, isRotating: isRotating, flag: "--rotate"),
             ]
         }
@@ -94,6 +94,9 @@ struct OffboardReport: Encodable {
             return value.isPersonalLogin == true ? "rotate once possible: \(reason)" : "change by hand: \(reason)"
         }
         if rotated.contains(value.arn) { return "change by hand: its rotation has not replaced it" }
+        if value.rotatesByItself == true, !isRotating {
+            return isDryRun ? "would be rotated" : "rotates by itself; \(flag) waits for that"
+        }
         return isRotating && isDryRun ? "would be rotated" : "rotate, or add \(flag)"
     }
 
@@ -103,8 +106,8 @@ struct OffboardReport: Encodable {
     }
 
     private var sessionsText: String {
-        guard let names = exposure?.sharedLogins else { return "" }
-        return LoginKind.remainingSessionsText(names) + " End theirs on the server.\n"
+        let shared = exposure?.sharedLogins.map { [LoginKind.remainingSessionsText($0) + " End theirs on the server."] }
+        return ((shared ?? []) + RotationRemark.sentences(exposure?.rotationRemarks ?? [])).map { $0 + "\n" }.joined()
     }
 
     private var keysText: String {

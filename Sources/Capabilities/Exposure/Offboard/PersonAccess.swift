@@ -44,6 +44,8 @@ struct PersonAccess: Codable, Sendable {
     let otherRegions: [String]
     /// What the person could have used while the audit trail has a gap; nil if it has none.
     var possible: [PossibleAccess]?
+    /// The personal logins that ``grants`` cover, if the person may have read them without a record in this region.
+    var assumedLogins: ListExposedValues.AssumedLogins?
     /// Says that nothing is on record about the person. That is an error unless the audit trail has a gap.
     var warning: String?
 

@@ -20,6 +20,7 @@ extension QueryTransport {
     /// Lists what the audit trail shows, and then what the person could have read in its gaps.
     func exposure(of person: PersonAccess) async throws -> ListExposedValues.Answer {
         var total = try await recordedExposure(of: person.names)
+        try await addAssumedLogins(of: person, to: &total)
         guard let possible = person.possible else { return total }
         let recordedARNs = Set(total.values.map(\.arn))
         var values: [ListExposedValues.Value] = []
@@ -30,7 +31,7 @@ extension QueryTransport {
             repeat {
                 let page = try await send(query)
                 values += (page.possibleValues ?? []).filter { !recordedARNs.contains($0.arn) }
-                total.addSharedLogins(of: page)
+                total.addSessionNotes(of: page)
                 for warning in page.warnings where !total.warnings.contains(warning) { total.warnings.append(warning) }
                 query.nextToken = page.nextToken
             } while query.nextToken != nil
@@ -38,6 +39,23 @@ extension QueryTransport {
         total.possibleValues = values.sorted { ($0.account, $0.name) < ($1.account, $1.name) }
         total.isIncomplete = true
         return total
+    }
+
+    private func addAssumedLogins(of person: PersonAccess, to total: inout ListExposedValues.Answer) async throws {
+        guard let logins = person.assumedLogins else { return }
+        let recordedARNs = Set(total.values.map(\.arn))
+        let arns = logins.arns.filter { !recordedARNs.contains($0) }
+        var query = ListExposedValues(subject: person.names.subject, sessionNames: person.names.sessionNames)
+        let batchSize = ListExposedValues.AssumedLogins.countPerQueryMax
+        for first in stride(from: 0, to: arns.count, by: batchSize) {
+            query.assumedLogins = .init(arns: Array(arns[first...].prefix(batchSize)), until: logins.until)
+            let page = try await send(query)
+            total.values += page.values
+            total.addSessionNotes(of: page)
+            total.warnings += page.warnings
+            total.isIncomplete = total.isIncomplete || !page.warnings.isEmpty
+        }
+        total.values.sort { ($0.account, $0.name) < ($1.account, $1.name) }
     }
 
     /// Merges all pages.
@@ -62,7 +80,7 @@ extension QueryTransport {
             total.accessKeys += page.accessKeys.filter { key in
                 !total.accessKeys.contains { $0.accessKeyId == key.accessKeyId }
             }
-            total.addSharedLogins(of: page)
+            total.addSessionNotes(of: page)
             if let names = page.deletedSecrets {
                 total.deletedSecrets = Set((total.deletedSecrets ?? []) + names).sorted()
             }
@@ -130,8 +148,10 @@ extension QueryTransport {
 }
 
 extension ListExposedValues.Answer {
-    fileprivate mutating func addSharedLogins(of page: Self) {
-        guard let names = page.sharedLogins else { return }
-        sharedLogins = Set((sharedLogins ?? []) + names).sorted()
+    fileprivate mutating func addSessionNotes(of page: Self) {
+        if let names = page.sharedLogins { sharedLogins = Set((sharedLogins ?? []) + names).sorted() }
+        if let remarks = page.rotationRemarks {
+            rotationRemarks = Set((rotationRemarks ?? []) + remarks).sorted { $0.name < $1.name }
+        }
     }
 }

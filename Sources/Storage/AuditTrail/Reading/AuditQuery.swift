@@ -40,14 +40,23 @@ package struct AuditQuery: Codable, Sendable {
         clauses.append(fields.flatMap { field in texts.map { Term(field: field, text: $0) } })
     }
 
+    /// Restricts the query to records that have one of many texts in `field`. A pattern for their common prefix rejects
+    /// most other records with one comparison.
+    package mutating func require(oneOf texts: [String], in field: AuditField) {
+        clauses.append(texts.map { Term(field: field, text: $0) })
+        guard let first = texts.min(), let last = texts.max(), texts.count > 1 else { return }
+        let prefix = String(zip(first, last).prefix { $0 == $1 }.map(\.0))
+        require(anyOf: [(field, TextPattern(prefix + "*"))])
+    }
+
     /// Restricts the query to records in which at least one of the given fields matches its pattern.
     package mutating func require(anyOf choices: [(field: AuditField, pattern: TextPattern)]) {
         patterns = (patterns ?? []) + [choices.map { PatternTerm(field: $0.field, pattern: $0.pattern) }]
     }
 
     /// Restricts the query to records that pass the restriction for at least one of the values, if there are any.
-    package mutating func require<Failure>(
-        anyOf values: [String], _ restrict: (inout AuditQuery, String) throws(Failure) -> Void
+    package mutating func require<Value, Failure>(
+        anyOf values: [Value], _ restrict: (inout AuditQuery, Value) throws(Failure) -> Void
     ) throws(Failure) {
         guard let first = values.first else { return }
         guard values.count > 1 else { return try restrict(&self, first) }
@@ -92,15 +101,12 @@ package struct AuditQuery: Codable, Sendable {
 
     private func matches(_ fields: FieldReader) -> Bool {
         for group in alternatives ?? [] where !group.contains(where: { $0.matches(fields) }) { return false }
-        guard
-            clauses.allSatisfy({
-                $0.contains { term in fields.contains { $0.field == term.field && $0.text.equals(term.text) } }
-            })
-        else {
-            return false
-        }
-        return patterns?.allSatisfy {
+        let matchesPatterns = patterns?.allSatisfy {
             $0.contains { term in fields.contains { $0.field == term.field && term.pattern.matches($0.text) } }
-        } ?? true
+        }
+        return matchesPatterns != false
+            && clauses.allSatisfy {
+                $0.contains { term in fields.contains { $0.field == term.field && $0.text.equals(term.text) } }
+            }
     }
 }

@@ -25,7 +25,8 @@ const STATES = {
 const ROTATIONS = { pending: ["Rotation under way", "warn"], done: ["Rotated", "good"], failed: ["Rotation failed", "bad"] };
 
 const isOpen = ({ State }) => State === "pending" || State === "approved";
-const stateBadges = ({ State, Rotation }) => h(".row", badge(...(STATES[State] ?? [State])), Rotation && badge(...ROTATIONS[Rotation]));
+const stateBadges = ({ State, Rotation, SessionsMayRemain }) =>
+  h(".row", badge(...(STATES[State] ?? [State])), Rotation && badge(...ROTATIONS[Rotation]), SessionsMayRemain && badge("Open sessions may remain", "warn"));
 
 export const requestsPage = (id) => (id ? requestPage(id) : listPage());
 

@@ -18,6 +18,7 @@ extension LogGenerator {
                 request.approverList = maybe([.team("team"), .person(subject: commonName())])
                 request.unverifiedAddresses = chance(50) ? ["\(commonName())@example.org"] : []
             }
+            if try store.level() >= .v0_13 { request.coversPersonalLogin = chance(50) }
             try propose(90, .create(request))
             try propose(20, .withdraw(id, by: requester.name))
             try propose(80, .answer(id, isApproved: chance(80), by: person(), team: "team"))

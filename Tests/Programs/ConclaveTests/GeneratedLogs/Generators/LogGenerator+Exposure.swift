@@ -17,5 +17,9 @@ extension LogGenerator {
             try propose(50, .put(replaced))
         }
         try propose(50, .remove(arn: value.arn))
+        if try store.level() >= .v0_13 {
+            let holders = LoginHolders(of: value.arn, chance(70) ? [commonName(), uniqueName()] : [])
+            try proposer(of: PutLoginHolders.self)(80, PutLoginHolders(holders: holders))
+        }
     }
 }

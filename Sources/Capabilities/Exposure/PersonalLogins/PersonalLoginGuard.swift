@@ -7,7 +7,15 @@ internal import State
 
 /// Keeps a personal login from being deleted while an approved access to it may be open. Only the secret's rotation
 /// can end that access, and only the secret shows that it has not.
-final class PersonalLoginGuard: DeletionGuard {
+final class PersonalLoginGuard: DeletionGuard, PersonalLoginRegistry {
+    let list: PersonalLoginList
+
+    init(list: PersonalLoginList) { self.list = list }
+
+    func hasLogin(matching pattern: SecretPattern, in account: AccountID) throws -> Bool {
+        try list.logins(in: account).contains { pattern.matches($0.name) }
+    }
+
     func applies(to record: SecretRecord, in store: StateStore) throws -> Bool {
         try store.exposure.loginKind(of: store.secrets.arn(of: record).description) == .personal
     }
@@ -34,7 +42,7 @@ final class PersonalLoginGuard: DeletionGuard {
         guard let row = try store.get(UnrotatedValue.key(of: arn)), row.replacedAt == nil,
             try store.exposure.openPersonalLogin(arn, row.accessed) != nil
         else { return nil }
-        return "No rotation has ended the request \(row.requestID): "
+        return "No rotation has ended \(row.requestID.isEmpty ? "a revoked access" : "the request \(row.requestID)"): "
             + (record.deletion == nil ? "" : "restore the secret, and ")
             + "run 'conclave secret rotate \(record.name.rawValue)' first."
     }

@@ -1,0 +1,165 @@
+internal import API
+internal import AccessRequests
+internal import Audit
+internal import LMDB
+internal import Operator
+internal import Processes
+internal import Replicas
+internal import Rotation
+internal import Secrets
+internal import SignIn
+internal import State
+
+/// Somebody may know the password of a personal login, and has no right to it any more.
+struct LostRight: Sendable {
+    /// Who that is, as the subject of a sentence.
+    let name: String
+    let accessed: AccessedVersions
+    let noticedAt: Timestamp
+    /// False if no record shows that they have read the password.
+    var isRecorded = true
+}
+
+/// Finds the lost rights to one account's personal logins, in repeated passes.
+///
+/// A pass compares the readers in the audit trail with their present rights, so it does not depend on how a right was
+/// lost, or on which leader saw that. What this type remembers only saves reading the trail again.
+struct LostRights: Sendable {
+    struct Result: Sendable {
+        /// By the login's ARN.
+        var lost: [String: LostRight] = [:]
+        /// The rows that have to change.
+        var holders: [LoginHolders] = []
+    }
+
+    private var reads = LoginReads()
+    private var signIns = RecordedSignIns()
+    /// Until when the trail was read for each login, by ARN.
+    private var searchedUntil: [String: Timestamp] = [:]
+    /// When each stored holder was found to be gone, by the login's ARN and then by name.
+    private var goneSince: [String: [String: Timestamp]] = [:]
+
+    /// - Parameter graceMilliseconds: How long to wait for the records of a node that does not answer.
+    mutating func find(
+        among logins: [PersonalLogin], of account: IdentityCache.Account, graceMilliseconds: Int64,
+        on node: NodeContext, _ services: Services
+    ) async throws -> Result {
+        let (store, now) = (node.store, services.now())
+        let (grants, holders) = try await runBlocking {
+            let grants = ReadGrants(of: account.identities, at: now)
+            return (grants, try logins.map { (grants.holders(of: $0), try store.get(LoginHolders.key(of: $0.arn))) })
+        }
+        let earlier = exchange(&goneSince, with: [:])
+        for (login, (current, stored)) in zip(logins, holders) {
+            for name in stored?.names ?? [] where !current.contains(name) {
+                let since = earlier[login.arn]?[name] ?? now
+                if login.isOpen(to: .anything(until: since)) { goneSince[login.arn, default: [:]][name] = since }
+            }
+        }
+        var scanner = try await TrailScanner(on: node, for: .operator)
+        let gap = try await readTrail(of: logins, at: now, from: &scanner, store)
+        let restoredAt = await scanner.reach().restoredAt
+        try await services.stateHandle.catchUpUnlessStalled()
+        var result = Result()
+        result.lost = try await runBlocking { [self] in
+            try unapprovedSinceRecovery(logins.filter(grants.isRequestable), restoredAt: restoredAt, at: now, store)
+                .merging(try readersWithoutRight(to: logins, at: now, services)) { $1 }
+        }
+        for (login, (current, stored)) in zip(logins, holders) {
+            // A replica keeps the names, in case its primary is lost before it has rotated.
+            if gap == nil, login.record.primaryRegion == nil { goneSince[login.arn] = nil }
+            let gone = goneSince[login.arn] ?? [:]
+            if let gap, result.lost[login.arn] == nil, let name = gone.keys.min(), let first = gone.values.min(),
+                let last = gone.values.max(), !gap.isRetryable || now >= first.adding(milliseconds: graceMilliseconds)
+            {
+                result.lost[login.arn] = LostRight(
+                    name: "Somebody with the grant to \(name),", accessed: .anything(until: last), noticedAt: first,
+                    isRecorded: false)
+            }
+            let row = LoginHolders(of: login.arn, current.union(gone.keys))
+            if row.names != stored?.names ?? [] { result.holders.append(row) }
+        }
+        return result
+    }
+
+    /// - Returns: Nil if no holder is gone, or the trail shows every reader of the logins concerned.
+    private mutating func readTrail(
+        of logins: [PersonalLogin], at now: Timestamp, from scanner: inout TrailScanner, _ store: StateStore
+    ) async throws -> RecordGap? {
+        var gap: RecordGap?
+        let affected = logins.filter { goneSince[$0.arn] != nil }
+        if let start = affected.map(\.passwordCreatedAt).min() {
+            try await reads.add(of: affected, since: start, from: &scanner, asksOtherRegions: true)
+            gap = try await scanner.gap(since: start)
+        }
+        if let start = logins.map({ max($0.passwordCreatedAt, searchedUntil[$0.arn] ?? $0.passwordCreatedAt) }).min() {
+            try await reads.add(of: logins, since: start, from: &scanner)
+        }
+        if !scanner.gaps.isRetryable {
+            searchedUntil = Dictionary(logins.map { ($0.arn, now) }) { first, _ in first }
+        }
+        reads.keepCurrent(of: logins)
+        let readByPeople = logins.filter { reads.byARN[$0.arn]?.keys.contains { $0.sourceIdentity != nil } == true }
+        if let settings = try store.signIn.settings(), let start = readByPeople.map(\.passwordCreatedAt).min() {
+            try await signIns.update(since: start, at: now, settings, from: &scanner)
+        }
+        return gap
+    }
+
+    private func readersWithoutRight(to logins: [PersonalLogin], at now: Timestamp, _ services: Services) throws
+        -> [String: LostRight]
+    {
+        guard let account = logins.first?.record.account, !reads.byARN.isEmpty else { return [:] }
+        let store = services.state.store
+        // The stages of a request are read in their order, so that one which advances meanwhile is still found.
+        let approvals =
+            try store.accessRequests.open(in: account).filter { $0.approvedAt != nil }
+            + store.accessRequests.awaitingRotation()
+        let rights = try LoginRights(services)
+        var lost: [String: LostRight] = [:]
+        for login in logins {
+            for (reader, accessed) in reads.byARN[login.arn] ?? [:] where lost[login.arn] == nil {
+                // An approval is a right, and its own end rotates the login.
+                let isApproved = approvals.contains {
+                    reader.isPerson(subject: $0.requester.subject, name: $0.requester.name) && $0.covers(login.arn)
+                }
+                guard !isApproved, login.isOpen(to: accessed), try !rights.mayRead(login, as: reader, signIns) else {
+                    continue
+                }
+                lost[login.arn] = LostRight(name: reader.name, accessed: accessed, noticedAt: now)
+            }
+        }
+        return lost
+    }
+
+    /// A promotion or a restore ends approvals of which this cluster knows nothing.
+    private func unapprovedSinceRecovery(
+        _ logins: [PersonalLogin], restoredAt: Timestamp?, at now: Timestamp, _ store: StateStore
+    ) throws -> [String: LostRight] {
+        let promotedAt = try store.replicas.regions().compactMap(\.lastPromotion?.at).max()
+        var lost: [String: LostRight] = [:]
+        for login in logins where (promotedAt ?? restoredAt) != nil {
+            let isReplicated = try store.environment.read { txn in
+                try store.replicas.replication(of: login.record.number, in: txn) != nil
+            }
+            guard let time = [restoredAt, isReplicated ? promotedAt : nil].compactMap({ $0 }).max(),
+                login.lastRotatedAt.map({ $0 < time }) == true
+            else { continue }
+            lost[login.arn] = LostRight(
+                name: "Somebody with an approval from before the \(time == restoredAt ? "restore" : "promotion")",
+                accessed: .anything(until: time), noticedAt: now, isRecorded: false)
+        }
+        return lost
+    }
+}
+
+extension PersonalLogin {
+    /// Whether somebody who has accessed these versions may still have the password or a session. Any rotation that
+    /// begins afterwards ends that, whatever the versions contain.
+    func isOpen(to accessed: AccessedVersions) -> Bool {
+        guard let lastRotatedAt else { return false }
+        return lastRotatedAt <= accessed.lastAccessedAt
+            || accessed.anyVersionUntil.map { passwordCreatedAt <= $0 } == true
+            || rotatedVersion.map { accessed.versionIDs.contains($0.id.rawValue) } == true
+    }
+}

@@ -1,0 +1,205 @@
+"""A personal login rotates when somebody who knows its password loses their last right to it, and not otherwise."""
+
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+
+import pytest
+
+from support.admin import admin_json
+from support.audit import AUDITED, records
+from support.cluster import Cluster
+from support.databases import Database, PostgreSQL
+from support.exposure import offboard, provider, version_count  # noqa: F401
+from support.findings import findings_with_code
+from support.functions import command
+from support.grants import OnRequest, access, call
+from support.keys import SHORT
+from support.lost_rights import KEPT, LOSSES, Change, approved, grantee, revoke
+from support.marks import LONG
+from support.node import Node, new_name
+from support.personal_logins import Session, add_person, create_function, is_refused, prepared_database, read_login
+from support.runner import running_runner
+from support.sign_in import enable
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("exposure", "rotation", "runner")
+
+SECONDS = 120
+FINDING = "value-not-rotated"
+
+
+@pytest.fixture(scope="module")
+def database() -> Iterator[Database]:
+    with prepared_database(PostgreSQL) as started:
+        yield started
+
+
+@contextmanager
+def node_with_sign_in(folder, provider, is_audited: bool = True) -> Iterator[Node]:
+    node = Node(folder, options=(*AUDITED, *SHORT))
+    try:
+        node.init()
+        enable(node.start(), provider)
+        if not is_audited:
+            admin_json(node, "audit", "disable")
+        yield node
+    finally:
+        node.end()
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory, provider) -> Iterator[Node]:
+    with node_with_sign_in(tmp_path_factory.mktemp("lost"), provider) as node:
+        yield node
+
+
+def runner_for(node: Node, database: Database):
+    directory = node.directory / new_name()
+    return running_runner(node, directory, "--trust-file", database.authority.file, uses_test_python=False)
+
+
+def new_logins(node: Node, database: Database, *names: str) -> list[str]:
+    folder = new_name("folder")
+    function = create_function(node, database, folder)
+    secrets = [f"{folder}/{name}" for name in names]
+    for secret in secrets:
+        add_person(node, function, secret)
+    return secrets
+
+
+def wait_until_closed(sessions: dict[str, Session]) -> None:
+    def still_open() -> list[str]:
+        return [name for name, session in sessions.items() if session.is_open()]
+
+    try:
+        wait_for(lambda: not still_open(), SECONDS, "the end of the sessions", every=0.3)
+    finally:
+        assert not still_open()
+
+
+def wait_for_request(node: Node, request: str) -> dict:
+    def finished() -> dict | None:
+        (stored,) = call(node, None, "ListAccessRequests", RequestId=request)["Requests"]
+        assert "Rotation" in stored
+        return stored["Rotation"] != "pending" and stored
+
+    return wait_for(finished, SECONDS, "the rotation", every=0.3)
+
+
+def check_changes(node: Node, provider, database: Database, losses: dict[str, Change], kept: dict[str, Change]) -> None:
+    """Makes each change to a login of its own. The losses come last, so their rotations show that the rest was seen."""
+    changes = {**kept, **losses}
+    with runner_for(node, database), ExitStack() as stack:
+        secrets = dict(zip(changes, new_logins(node, database, *changes), strict=True))
+        sessions = {}
+        for name, change in changes.items():
+            steps = change(node, provider, secrets[name])
+            sessions[name] = stack.enter_context(Session(database, read_login(next(steps), secrets[name])))
+            assert next(steps, None) is None
+        wait_until_closed({name: sessions[name] for name in losses})
+        assert [name for name in kept if not sessions[name].is_open()] == []
+        wait_for(lambda: all(version_count(node, secrets[name]) > 2 for name in losses), SECONDS, "the new versions")
+    assert all(is_refused(database, sessions[name].login) for name in losses)
+    counts = {name: version_count(node, secret) for name, secret in secrets.items()}
+    assert counts == {name: 3 if name in losses else 2 for name in changes}
+
+
+def test_revocation_ends_only_the_login_that_was_read(server, provider, database):
+    names = ("grant_to_person_is_revoked", "approval_ends")
+    kept = {"never_read": KEPT["somebody_who_never_read_is_revoked"]}
+    check_changes(server, provider, database, {name: LOSSES[name] for name in names}, kept)
+
+
+@LONG
+def test_every_loss_rotates_once_and_no_other_change_does(server, provider, database):
+    check_changes(server, provider, database, LOSSES, KEPT)
+    readers = [json.dumps(record) for record in records(server, "--action", "RotateAfterLostRight")]
+    assert any("The user user" in record for record in readers) and any("@example.org" in record for record in readers)
+
+
+@LONG
+def test_without_a_trail_the_loss_of_any_grant_rotates(provider, database, tmp_path):
+    with node_with_sign_in(tmp_path, provider, is_audited=False) as node, runner_for(node, database):
+        lost, requested, untouched = new_logins(node, database, "lost", "requested", "untouched")
+        person, other = grantee(node, provider, lost), grantee(node, provider, untouched)
+        requester, request = approved(node, provider, requested)
+        with Session(database, read_login(other.sm, untouched)) as kept:
+            with Session(database, read_login(requester.sm, requested)) as session:
+                access(node, "end", request)
+                assert "counts as read" in wait_for_request(node, request)["RotationNote"] and not session.is_open()
+            with Session(database, read_login(person.sm, lost)) as session:
+                # The new leader has only the stored holders to tell it of the revocation.
+                revoke(node, "person", person.email, lost)
+                node.kill()
+                node.start()
+                wait_until_closed({"lost": session})
+            assert kept.is_open()
+
+
+@LONG
+def test_lost_right_is_a_finding_until_the_login_is_rotated(server, provider, database):
+    with runner_for(server, database):
+        (secret,) = new_logins(server, database, "person")
+    arn = server.client().describe_secret(SecretId=secret)["ARN"]
+    person = grantee(server, provider, secret)
+    with Session(database, read_login(person.sm, secret)) as session:
+        report = " ".join(offboard(server, person.email).stdout.split())
+        assert "rotates by itself; --rotate waits for that" in report
+        (finding,) = wait_for(lambda: findings_with_code(server, FINDING, arn), SECONDS, "the finding", every=0.5)
+        assert f"{person.email} can still use the database, although their right" in finding["text"]
+        assert "No rotation has ended a revoked access" in command(server, "secret", "delete", secret).stderr
+        with runner_for(server, database):
+            wait_for(lambda: not findings_with_code(server, FINDING, arn), SECONDS, "its end", every=0.5)
+        assert not session.is_open()
+
+
+@LONG
+def test_request_without_the_flag_rotates_no_other_secret_and_says_so(server, provider, database):
+    with runner_for(server, database):
+        scene = OnRequest(server, provider)
+        secret = f"{scene.folder}/person"
+        add_person(server, create_function(server, database, scene.folder), secret)
+        plain = scene.approved(scene.db)
+        assert "Rotation" not in call(server, None, "EndAccessRequest", RequestId=plain)["Request"]
+        request = scene.approved(scene.pattern)
+        assert [scene.person.read(name) for name in (secret, scene.db)] == ["ok", "ok"]
+        access(server, "end", request)
+        result = wait_for_request(server, request)
+    assert (result["Rotation"], result["RotateAfter"], version_count(server, secret)) == ("done", False, 3)
+    assert result["RotationNote"] == "Only personal logins are rotated, since the grant has no --rotate-after."
+    assert not [finding for finding in findings_with_code(server, FINDING) if scene.db in finding["subject"]]
+
+
+@LONG
+def test_offboarding_rotates_the_granted_login_that_no_record_shows(provider, database, tmp_path):
+    with node_with_sign_in(tmp_path, provider, is_audited=False) as node, runner_for(node, database):
+        (secret,) = new_logins(node, database, "person")
+        person = grantee(node, provider, secret)
+        with Session(database, read_login(person.sm, secret)) as session:
+            assert "no record" in offboard(node, person.email, "--dry-run").stdout
+            done = offboard(node, person.email, "--rotate")
+            assert f"Rotated:\n  {secret}\n" in done.stdout and not session.is_open(), done
+
+
+@LONG
+def test_read_through_a_lost_leader_counts(provider, database, tmp_path):
+    cluster = Cluster(tmp_path, options=SHORT).start()
+    try:
+        leader, (other, _) = cluster.leader_and_others()
+        enable(other, provider)
+        with runner_for(other, database):
+            (secret,) = new_logins(other, database, "person")
+            person = grantee(other, provider, secret)
+            # The rotation after another loss shows that the leader has seen this grant.
+            check_changes(other, provider, database, {"first": LOSSES["grant_to_user_is_revoked"]}, {})
+            with Session(database, read_login(person.login.client(node=leader), secret)) as session:
+                revoke(other, "person", person.email, secret)
+                leader.kill()
+                wait_until_closed({"person": session})
+    finally:
+        cluster.end()
