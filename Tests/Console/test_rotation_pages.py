@@ -60,6 +60,23 @@ def test_a_failing_rotation_is_retried_paused_and_resumed(console, node, sm, nam
 
 
 @LONG
+def test_notes_of_the_last_rotation_stand_above_its_log(console, node, name):
+    function = register(node, "conclave.postgresql-personal-user")
+    begin_rotation(node, name, function)
+    for message in (None, f"Set. Note: {MARKUP}.", "Works. Note: open sessions may remain: it has replicas.", None):
+        Invocation(node, function).perform_step(new_value()).end(message=message)
+    console.load("secrets", name, "rotation").sign_in()
+    warning = console.active_area.locator("main .warn", has_text="Open sessions may remain.")
+    expect(warning).to_contain_text("Cause: it has replicas.")
+    expect(warning).to_contain_text(MARKUP)
+    console.press("Rotate now", "Rotate")
+    for message in (None, "Set. Note: it stays locked.", "Works. Note: no session of the user is left.", None):
+        Invocation(node, function).perform_step(new_value()).end(message=message)
+    console.assert_text("The last rotation succeeded, with notes.", "Note: it stays locked.")
+    expect(warning).to_have_count(0)
+
+
+@LONG
 def test_a_rotation_that_is_abandoned_after_set_secret_stays_red_until_a_check_passes(console, node, name):
     function = begin_rotation(node, name)
     finish_rotation(node, function)

@@ -92,9 +92,12 @@ package struct RotationWaiter {
     private func notes(of version: String, in status: JSONValue) -> String? {
         let steps = status.list("Events").filter { $0["VersionId"]?.text == version && $0["Kind"]?.text == "stepDone" }
         let start = steps.lastIndex { $0["Step"]?.text == "createSecret" } ?? 0
-        var seen: Set<String> = [""]
-        let notes = steps[start...].compactMap { $0["Detail"]?.text }.filter { seen.insert($0).inserted }
-        return notes.isEmpty ? nil : notes.joined(separator: " ").asOneLine
+        var notes = StepNotes(ofSteps: steps[start...].compactMap { $0["Detail"]?.text })
+        // The node also reports a rotation that has brought no evidence.
+        if let reason = status["RemainingSessions"]?.text { notes.sessions = .mayRemain(reason) }
+        if notes.sessions == .noneLeft { notes.sessions = nil }
+        let text = notes.replacingNotes(of: "").dropFirst()
+        return text.isEmpty ? nil : String(text).asOneLine
     }
 
     private var showCommand: String { "'conclave rotation show \(secret)'" }

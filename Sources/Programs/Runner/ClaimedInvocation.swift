@@ -17,6 +17,8 @@ struct ClaimedInvocation: Sendable {
     let revisionPrefix: String?
     /// Whether the secret's current version is newer than the pending one.
     let isSecretEdited: Bool
+    /// Whether the event names a version of a personal login that this rotation has not generated.
+    let isVersionForeign: Bool
     /// The versions that have lost AWSPENDING, and whose password the database may have.
     let abandonedVersionIDs: [String]
     let credentials: AccessCredentials
@@ -49,6 +51,7 @@ struct ClaimedInvocation: Sendable {
         isDryRun = if case .bool(true)? = json["IsTest"] { true } else { false }
         revisionPrefix = json["RevisionPrefix"]?.text
         isSecretEdited = json["IsEdited"] != nil
+        isVersionForeign = json["IsForeign"] != nil
         abandonedVersionIDs = json.list("AbandonedVersionIds").compactMap(\.text)
         credentials = AccessCredentials(
             accessKeyID: keyID, secret: SecretBytes(utf8: secret), sessionToken: key["SessionToken"]?.text)

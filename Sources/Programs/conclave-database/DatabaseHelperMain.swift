@@ -2,7 +2,8 @@ internal import FoundationEssentials
 import Glibc
 
 /// The part of a built-in rotation function that talks to the database. The runner starts it once per step. It reads a
-/// `Request` from standard input, writes `{"message": ...}` to standard output, and exits with 0 or 1.
+/// `Request` from standard input, writes `{"message": ...}` to standard output, and exits with 0 or 1. For a
+/// personal login, the result may also have `remainingSessions` with a reason, or the `code` `NoSessionsLeft`.
 @main
 enum DatabaseHelperMain {
     /// Allows for six secret values of 64 KiB each, plus JSON escaping.
@@ -46,9 +47,16 @@ enum DatabaseHelperMain {
         throw Failure(.request, "it is longer than \(inputBytesMax) bytes")
     }
 
-    private static func printResult(_ message: String, code: String? = nil) {
+    private static func printResult(_ result: PersonalStepResult) {
+        printResult(
+            result.message, code: result.provesNoSessions ? "NoSessionsLeft" : nil,
+            remainingSessions: result.remainingSessionsReason)
+    }
+
+    private static func printResult(_ message: String, code: String? = nil, remainingSessions: String? = nil) {
         var result = ["message": message]
         result["code"] = code
+        result["remainingSessions"] = remainingSessions
         // Strings can always be encoded.
         print(String(decoding: try! JSONEncoder().encode(result), as: UTF8.self))
     }

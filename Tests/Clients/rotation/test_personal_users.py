@@ -2,29 +2,25 @@
 
 from __future__ import annotations
 
-import json
-import subprocess
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from itertools import count
-from pathlib import Path
-from typing import Any
 
 import pytest
 
-from support.databases import ERRORS, SERVERS, Database, Login, MariaDB, MySQL, PostgreSQL, PostgreSQL18, servers
+from support.databases import ERRORS, SERVERS, Database, MariaDB, MySQL, PostgreSQL, PostgreSQL18, servers
 from support.marks import LONG
-from support.node import MARKER, executable, new_name, new_value
+from support.node import new_value
 from support.personal_logins import Session, is_refused, new_user_name, prepared_database
+from support.personal_steps import SET, PersonalLogin
 from support.pgbouncer import pgbouncer
 from support.relay import relay
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
 
-SET = "The new password is set, and the user's sessions are ended."
 FOREIGN = "was not created for this secret"
 
 only_postgresql = pytest.mark.parametrize("database", servers(PostgreSQL, PostgreSQL18), indirect=True)
@@ -35,39 +31,6 @@ only_mysql = pytest.mark.parametrize("database", servers(MariaDB, MySQL), indire
 def database(request: pytest.FixtureRequest) -> Iterator[Database]:
     with prepared_database(request.param) as started:
         yield started
-
-
-class PersonalLogin:
-    def __init__(self, database: Database, user: str | None = None, role: str = "readers") -> None:
-        self.database = database
-        self.login = database.login(user or new_user_name())
-        self.user = self.login["username"]
-        self.members = {"owner": f"123456789012:{new_name('db/')}", "role": role}
-
-    def invoke(self, action: str, pending: Login | None = None, **members: Any) -> str:
-        request = {"engine": self.database.kind, "users": "personal", "action": action, **self.members}
-        request |= {"administrator": self.database.administrator, "current": {}, "pending": pending or self.login}
-        done = subprocess.run(
-            [Path(executable()).with_name("conclave-database")],
-            input=json.dumps(request | members),
-            env={"SSL_CERT_FILE": str(self.database.authority.file)},
-            capture_output=True,
-            text=True,
-            timeout=90,
-        )
-        leaks_password = MARKER in done.stdout + done.stderr
-        assert not leaks_password
-        message = json.loads(done.stdout)["message"]
-        assert (done.returncode == 0) == message.startswith(("The new password", "The user", "Network: ")), message
-        return message
-
-    def rotate(self) -> PersonalLogin:
-        self.login = self.login.with_changes(password=new_value())
-        assert self.invoke("check").startswith("Network: ")
-        assert self.invoke("set").startswith(SET)
-        assert self.invoke("test") == "The new password works."
-        assert self.database.accepts(self.login)
-        return self
 
 
 def user_names(database: Database) -> set[str]:

@@ -251,6 +251,7 @@ class MariaDB(Database):
     kind = "mysql"
     stop_signal = signal.SIGTERM
     name = engine
+    options: tuple[str, ...] = ("--performance-schema=ON",)
 
     def set_up(self) -> None:
         self.initialise(*self.installer())
@@ -282,6 +283,7 @@ class MariaDB(Database):
     def command(self, tls: bool) -> list:
         return [
             *self.server(tls),
+            *self.options,
             "--bind-address=127.0.0.1",
             f"--port={self.port}",
             f"--socket={self.folder}/socket",
@@ -308,6 +310,13 @@ class MariaDB(Database):
         self.sql(f"CREATE USER {user} IDENTIFIED BY '{login['password']}'", f"GRANT SELECT ON shop.orders TO {user}")
 
 
+class MariaDBWithoutPerformanceSchema(MariaDB):
+    """MariaDB's default, with which it hides the login of a session that runs stored code."""
+
+    name = "mariadb-default"
+    options = ()
+
+
 class MySQL(MariaDB):
     """MySQL from conda-forge, since Debian has no package. Set CONCLAVE_MYSQLD to use a different server."""
 
@@ -332,8 +341,10 @@ class PostgreSQL18(PostgreSQL):
 
 def servers(*chosen: type[Database]) -> list:
     """Returns the servers as `params` for a fixture."""
-    real = {MySQL: [pytest.mark.real], PostgreSQL18: [pytest.mark.real]}
-    return [pytest.param(server, id=server.name, marks=real.get(server, [])) for server in chosen]
+    return [
+        pytest.param(server, id=server.name, marks=[pytest.mark.real] * issubclass(server, (MySQL, PostgreSQL18)))
+        for server in chosen
+    ]
 
 
 SERVERS = servers(PostgreSQL, MariaDB, PostgreSQL18, MySQL)

@@ -158,8 +158,8 @@ class Invocation:
             )
         return self
 
-    def end(self, error: str | None = None) -> None:
-        payload = {"errorType": "Error", "errorMessage": error} if error else None
+    def end(self, error: str | None = None, message: str | None = None) -> None:
+        payload = {"errorType": "Error", "errorMessage": error} if error else message and {"message": message}
         call(
             self.node, "CompleteInvocation", Id=self.invocation["Id"], IsError=bool(error), Payload=json.dumps(payload)
         )

@@ -176,7 +176,10 @@ struct InvocationAssignment: OutputStructure {
             self.isTest = isTest
             let address = SecretAddress(
                 key: SecretKey(account: invocation.key.account, name: secret.name), suffix: secret.suffix)
-            let versions = try call.store.runQuery { try StepVersions(token: token, of: address, in: $0) }
+            let author = try FunctionRole(of: function, call).sessionARN(call)
+            let versions = try call.store.runQuery {
+                try StepVersions(token: token, of: address, author: author, in: $0)
+            }
             // An older runner would go on with the outdated login, and could lock applications out.
             if versions.stepsNeedingRevision.contains(step), !input.supportsRevisions {
                 throw APIError(

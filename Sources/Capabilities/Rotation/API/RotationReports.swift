@@ -142,6 +142,12 @@ struct RotationStatus: OutputStructure {
         if let since = rotation.failingSince { json.member("FailingSince", since) }
         guard hasDetails else { return }
         json.member("RollbackVersionId", ifPresent: rotation.rollbackVersion?.rawValue)
+        let notes = rotation.lastRotationNotes
+        if !notes.isEmpty { json.array("Notes", notes) { $0.string($1) } }
+        // A replica has no record of the steps, and the primary region has the answer.
+        if isPersonalLogin, rotation.lastRotatedAt != nil, report.state != .replica {
+            json.member("RemainingSessions", ifPresent: rotation.remainingSessionsReason)
+        }
         json.array("Events", rotation.events) { json, event in
             json.object { json in
                 json.member("Date", event.at)

@@ -14,10 +14,13 @@ struct StepVersions {
     private var abandonedVersions: [VersionID] = []
     /// Whether the current version is newer than the pending one.
     private var isEdited = false
+    /// Whether `version` belongs to a personal login, and somebody other than this rotation's function has written it.
+    private var isForeign = false
     /// The steps in which a runner that writes no revisions would act on a version that an edit has made doubtful.
     private(set) var stepsNeedingRevision: [RotationStep] = []
 
-    init(token: VersionID, of secret: SecretAddress, in store: StateStore) throws {
+    /// - Parameter author: The ARN under which the function writes versions.
+    init(token: VersionID, of secret: SecretAddress, author: String, in store: StateStore) throws {
         version = token
         guard let record = try store.secrets.record(at: secret) else { return }
         let rotation = try store.rotations.report(of: record).rotation
@@ -28,6 +31,14 @@ struct StepVersions {
         version = [current, pending].compactMap { $0?.id }.first { run.owns($0, at: level) } ?? token
         let kind = try store.environment.read { txn in try store.rotations.databaseFunctionKind(of: rotation, in: txn) }
         guard kind != nil else { return }
+        if kind == .endsPersonalLogin {
+            // Any writer of the secret can choose a version's ID, or move AWSPENDING to a version that they have read.
+            let owned = [current, pending].compactMap { $0 }.filter { run.owns($0.id, at: level) }
+            let generated = owned.first { $0.author == author && $0.createdAt >= run.startedAt }
+            version = generated?.id ?? version
+            isForeign = generated == nil && !owned.isEmpty
+            if isForeign { revisionPrefix = PendingRevision.idPrefix(for: token.rawValue) }
+        }
         abandonedVersions = rotation.abandonedRotationEvents.map(\.token) + (version == token ? [] : [token])
         guard level >= .v0_12, let current, let pending else { return }
         isEdited = current.createdAt > pending.createdAt
@@ -44,6 +55,7 @@ struct StepVersions {
     func write(to json: inout JSONWriter) {
         json.member("RevisionPrefix", ifPresent: revisionPrefix)
         if isEdited { json.member("IsEdited", true) }
+        if isForeign { json.member("IsForeign", true) }
         if !abandonedVersions.isEmpty {
             json.array("AbandonedVersionIds", abandonedVersions) { $0.string($1.rawValue) }
         }

@@ -78,6 +78,10 @@ struct RotationView: Encodable {
     let lockoutCause: String?
     /// The version from before the writes that have led to a lockout.
     let rollbackVersionId: String?
+    /// The notes of the last successful rotation; nil if it has none.
+    let notes: [String]?
+    /// Nil unless sessions of a personal login may have outlasted the last rotation. Then the cause and the remedy.
+    let remainingSessions: String?
 
     init(_ json: JSONValue) {
         name = json["Name"]?.text ?? ""
@@ -99,6 +103,8 @@ struct RotationView: Encodable {
         lockedOut = json["LockedOut"] == nil ? nil : true
         lockoutCause = json["LockoutCause"]?.text
         rollbackVersionId = json["RollbackVersionId"]?.text
+        notes = json["Notes"] == nil ? nil : json.list("Notes").compactMap(\.text)
+        remainingSessions = json["RemainingSessions"]?.text
         login = json["Login"]?.text
         loginCheck = json["LoginCheck"]?.text
         failures = json["Failures"]?.integer(in: 0...Int.max) ?? 0
@@ -164,11 +170,13 @@ struct RotationView: Encodable {
     }
 
     var text: String {
-        let fields = [
+        let fields: [(String, String?)] = [
             ("state", stateDescription), ("locked out", lockoutDescription), ("held", holdReason), ("login", login),
             ("login check", loginCheck), ("function", function),
             ("schedule", schedule),
             ("last rotated", lastRotated),
+            ("warning", remainingSessions.map { "open sessions may remain: \($0)" }),
+            ("notes", notes?.joined(separator: ". ")),
             ("next try", nextTry),
             ("version", versionId), ("last error", lastError),
         ]

@@ -47,6 +47,9 @@ struct FunctionRole {
         return try NewSession(session, in: function.account.description, call)
     }
 
+    /// The ARN that all sessions of the function have.
+    func sessionARN(_ call: Call) throws(APIError) -> String { try impersonating(call).principal.arn }
+
     /// - Throws: The error that the function would get if it called one of these operations now.
     func require(_ operations: [String], on secret: SecretAddress, stage: StagingLabel? = nil, _ call: Call)
         throws(APIError)

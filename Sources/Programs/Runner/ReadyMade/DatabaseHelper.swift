@@ -3,6 +3,7 @@ internal import Crypto
 internal import Glibc
 internal import JSON
 internal import Processes
+internal import RotationClient
 
 /// Runs `conclave-database`, the helper that links the database client libraries. It runs in the sandbox and has no
 /// cluster credentials.
@@ -20,7 +21,7 @@ struct DatabaseHelper: Sendable {
 
     let sandbox: Sandbox
 
-    /// - Returns: The helper's description of what it did.
+    /// - Returns: The helper's description of what it did, with a note on a personal login's sessions.
     func send(_ request: SecretBytes, for invocation: ClaimedInvocation) async throws -> String {
         var job = Sandbox.Job(command: [Self.sandboxPath], memoryMiB: invocation.memoryMiB)
         job.input = request
@@ -45,7 +46,15 @@ struct DatabaseHelper: Sendable {
             failure.isWrongPassword = answer?.string("code") == "WrongPassword"
             throw failure
         }
-        return message
+        var notes = StepNotes(in: message)
+        if let reason = answer?.string("remainingSessions") {
+            notes.sessions = .mayRemain(reason)
+        } else if answer?.string("code") == "NoSessionsLeft" {
+            notes.sessions = .noneLeft
+        } else {
+            return message
+        }
+        return notes.replacingNotes(of: message)
     }
 
     private static func findExecutable() throws -> String {

@@ -18,6 +18,8 @@ struct PersonalUserStrategy: RotationStrategy {
 
     /// A revision always gets a new password, since the administrator needs no earlier one.
     func revision(for secret: RotatingSecret) async throws -> SecretBytes? {
+        // A writer of the secret may have staged a password that they know.
+        if secret.invocation.isVersionForeign { return try await newValue(for: secret) }
         guard let pending = try await secret.pendingValue() else { return nil }
         var expected = try await nextSettings(for: secret)
         if let password = SecretObject(pending)?.secret("password") { expected.set("password", .secret(password)) }

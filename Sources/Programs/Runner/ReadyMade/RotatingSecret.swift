@@ -2,6 +2,7 @@ internal import AWSClient
 internal import Crypto
 internal import FoundationEssentials
 internal import JSON
+internal import RotationClient
 
 /// The target-specific part of a built-in rotation function. Each returned string describes what was done.
 protocol RotationStrategy: Sendable {
@@ -160,8 +161,11 @@ struct RotatingSecret: Sendable {
             revised.pendingOverride = try await revision(by: strategy)
             return try await revised.performDryRun(strategy, isPending: versionIDs["AWSPENDING"] == versionID)
         }
-        guard versionIDs["AWSCURRENT"] != versionID else { return "The version is current already." }
-        guard versionIDs["AWSPENDING"] == versionID else {
+        // A revision replaces a foreign version, whichever label that has.
+        guard versionIDs["AWSCURRENT"] != versionID || invocation.isVersionForeign else {
+            return "The version is current already."
+        }
+        guard versionIDs["AWSPENDING"] == versionID || invocation.isVersionForeign else {
             throw FunctionFailure(
                 "Function.InvalidEvent", "The version of this rotation does not have the label AWSPENDING.")
         }
@@ -171,7 +175,11 @@ struct RotatingSecret: Sendable {
             secret.versionID = prefix + UUID().uuidString.lowercased()
             try await secret.putPending(value)
             // The revision catches up on the steps that are done already.
-            if step == .testSecret || step == .finishSecret { _ = try await strategy.set(secret) }
+            if step == .testSecret {
+                let messages = [try await strategy.set(secret), try await strategy.test(secret)]
+                return StepNotes(ofSteps: messages).replacingNotes(of: messages[1])
+            }
+            if step == .finishSecret { _ = try await strategy.set(secret) }
         }
         switch step {
         case .createSecret: return try await secret.createPendingVersion(strategy)

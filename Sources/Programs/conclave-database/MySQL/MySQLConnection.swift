@@ -7,6 +7,10 @@ final class MySQLConnection {
     private static let deniedAccountCodes = [
         ER_DBACCESS_DENIED_ERROR, ER_ACCOUNT_HAS_BEEN_LOCKED, ER_USER_IS_BLOCKED, 3118, 3955,
     ]
+    /// The errors of a query on a table that is missing, or that this user may not read.
+    static let unreadableTableCodes = [
+        ER_TABLEACCESS_DENIED_ERROR, ER_COLUMNACCESS_DENIED_ERROR, ER_DBACCESS_DENIED_ERROR, ER_NO_SUCH_TABLE,
+    ]
 
     private let handle: UnsafeMutablePointer<MYSQL>
     private let user: String
@@ -113,6 +117,26 @@ final class MySQLConnection {
         guard try ["0", "OFF"].contains(run("SELECT @@read_only").joined()) else {
             throw Failure(.permissions, "the server is read-only; the secret must name the primary")
         }
+    }
+
+    func mayRead(_ table: String) throws(Failure) -> Bool {
+        try rows("SELECT * FROM \(table) LIMIT 0", ignoringErrors: Self.unreadableTableCodes) != nil
+    }
+
+    /// Returns the account that the server chose for the login.
+    func currentUser() throws(Failure) -> (name: String, hostPattern: String) {
+        let account = try run("SELECT CURRENT_USER()").joined().utf8
+        let atIndex = account.lastIndex(of: UInt8(ascii: "@")) ?? account.endIndex
+        return (
+            String(decoding: account[..<atIndex], as: UTF8.self),
+            String(decoding: account[atIndex...].dropFirst(), as: UTF8.self)
+        )
+    }
+
+    /// Returns ``currentUser()``, quoted.
+    func currentAccount() throws(Failure) -> String {
+        let (name, hostPattern) = try currentUser()
+        return account(name, at: hostPattern)
     }
 
     func account(_ user: String, at hostPattern: String) -> String { "\(literal(user))@\(literal(hostPattern))" }

@@ -82,10 +82,7 @@ struct MySQLSession: DatabaseSession {
     /// The account that the server chose for the login.
     private func ownAccount() throws(Failure) -> SingleUserAccount {
         try checkNotExpired()
-        let account = try connection.run("SELECT CURRENT_USER()").joined().utf8
-        let atIndex = account.lastIndex(of: UInt8(ascii: "@")) ?? account.endIndex
-        let user = String(decoding: account[..<atIndex], as: UTF8.self)
-        let hostPattern = String(decoding: account[atIndex...].dropFirst(), as: UTF8.self)
+        let (user, hostPattern) = try connection.currentUser()
         guard login.hasUser(user) else {
             throw Failure(
                 .login,

@@ -1,5 +1,3 @@
-import CMariaDB
-
 /// Personal users in MySQL and MariaDB, neither of which has transactions for accounts.
 ///
 /// The mark is a privilege on a table that does not exist, and that is named after the secret. A comment cannot serve:
@@ -85,21 +83,16 @@ struct MySQLPersonalUsers: PersonalUsers {
     }
 
     func dryRun(_ login: Login, memberOf role: String) throws(Failure) {
-        try requirePrivilege("CREATE USER")
-        try requirePrivilege("PROCESS")
-        try requirePrivilege(connection.isMariaDB ? "CONNECTION ADMIN" : "CONNECTION_ADMIN", or: "SUPER ON *.*")
-        for privilege in ["CREATE", "GRANT OPTION"] {
-            try requirePrivilege(privilege, on: "`\(Self.markDatabase)`.*", or: "\(privilege) ON *.*")
-        }
-        if connection.isMariaDB {
-            try requirePrivilege("UPDATE", on: "`mysql`.*", or: "UPDATE ON *.*", "ALL PRIVILEGES ON `mysql`.*")
-        }
-        let grantable = try connection.run(
-            "SELECT role_name FROM information_schema.applicable_roles WHERE is_grantable = 'YES'")
-        let mayGrantAll = try hasPrivilege(among: ["ROLE_ADMIN ON *.*"])
-        guard grantable.contains(role) || mayGrantAll && !connection.isMariaDB else {
-            throw Failure(.permissions, "the administrator may not grant '\(role)'. Grant it WITH ADMIN OPTION")
-        }
+        if let privilege = try missingPrivileges().first { throw Self.failure(lacking: privilege) }
+        guard try mayGrant(role) else { throw Failure(.permissions, "the administrator may not grant '\(role)'") }
+    }
+
+    func statementsForMissingRights(toGrant role: String) throws(Failure) -> [String] {
+        let grantee = try connection.currentAccount()
+        let statements = try missingPrivileges().map { "GRANT \($0) TO \(grantee)" }
+        // Without SELECT on `mysql`, the role is assumed to exist.
+        guard try !mayGrant(role), (try? exists(role: role)) != false else { return statements }
+        return statements + ["GRANT \(quoted(role: role)) TO \(grantee) WITH ADMIN OPTION"]
     }
 
     func createUser(_ name: String) throws(Failure) -> User {
@@ -125,17 +118,17 @@ struct MySQLPersonalUsers: PersonalUsers {
         try connection.run("\(timeout)ALTER USER \(quoted(user)) ACCOUNT LOCK")
     }
 
-    func terminateSessions(of user: User) throws(Failure) -> Int {
-        // Without this privilege, the list silently lacks the sessions of other users.
-        try requirePrivilege("PROCESS")
-        let sessions = try connection.rows("SELECT id, user FROM information_schema.processlist").filter {
-            $0[1].utf8.elementsEqual(user.name.utf8)
-        }
-        for id in sessions.compactMap({ UInt64($0[0]) }) {
-            _ = try connection.rows("KILL CONNECTION \(id)", ignoringErrors: [ER_NO_SUCH_THREAD])
-        }
-        return sessions.count
+    /// Whoever may change another user's password may also lock that user.
+    func discardPassword(of user: User) {}
+
+    func terminateSessions(of user: User) throws(Failure) -> SessionSurvey {
+        let survey = try MySQLSessionList(connection).terminateSessions(of: user.name, at: user.hostPattern)
+        // Without this privilege, the process list silently lacks the sessions of other users.
+        guard try hasPrivilege(among: ["PROCESS ON *.*"]) else { throw Self.failure(lacking: "PROCESS ON *.*") }
+        return survey
     }
+
+    func hiddenSessionsReason() throws(Failure) -> String? { try MySQLSessionList(connection).hiddenLoginsReason() }
 
     func activate(_ user: User, with login: Login, memberOf role: String) throws(Failure) -> Warnings {
         let account = quoted(user)
@@ -158,8 +151,13 @@ struct MySQLPersonalUsers: PersonalUsers {
         return warnings
     }
 
+    /// The members of a Galera cluster or of a replication group read no binary log from each other.
     func hasReplicas() throws(Failure) -> Bool {
-        try !connection.run("SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'").isEmpty
+        let readers = try connection.run(
+            "SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'")
+        let clusterSettings = try connection.rows(
+            "SHOW GLOBAL VARIABLES WHERE variable_name IN ('wsrep_on', 'group_replication_group_name')")
+        return !readers.isEmpty || clusterSettings.contains { !["", "OFF"].contains($0[1]) }
     }
 
     // MARK: Accounts and roles
@@ -212,12 +210,35 @@ struct MySQLPersonalUsers: PersonalUsers {
         try privileges(inOutputOf: "SHOW GRANTS").contains(where: (alternatives + ["ALL PRIVILEGES ON *.*"]).contains)
     }
 
-    private func requirePrivilege(_ privilege: String, on object: String = "*.*", or alternatives: String...)
-        throws(Failure)
-    {
-        guard try hasPrivilege(among: ["\(privilege) ON \(object)"] + alternatives) else {
-            throw Failure(.permissions, "the administrator lacks a privilege. Grant it \(privilege) ON \(object)")
+    /// Returns what a rotation needs and the administrator lacks, such as `PROCESS ON *.*`.
+    private func missingPrivileges() throws(Failure) -> [String] {
+        // Each privilege is followed by those that can stand in for it.
+        var required = [
+            ["CREATE USER ON *.*"], ["PROCESS ON *.*"],
+            ["\(connection.isMariaDB ? "CONNECTION ADMIN" : "CONNECTION_ADMIN") ON *.*", "SUPER ON *.*"],
+        ]
+        required += ["CREATE", "GRANT OPTION"].map { ["\($0) ON `\(Self.markDatabase)`.*", "\($0) ON *.*"] }
+        if connection.isMariaDB {
+            required.append(["UPDATE ON `mysql`.*", "UPDATE ON *.*", "ALL PRIVILEGES ON `mysql`.*"])
         }
+        var missing: [String] = []
+        for choices in required where try !hasPrivilege(among: choices) { missing.append(choices[0]) }
+        // The server decides here, since privileges on single tables can be enough.
+        for table in ["mysql.user", "mysql.tables_priv"] where try !connection.mayRead(table) {
+            return missing + ["SELECT ON `mysql`.*"]
+        }
+        return missing
+    }
+
+    private func mayGrant(_ role: String) throws(Failure) -> Bool {
+        let grantable = try connection.run(
+            "SELECT role_name FROM information_schema.applicable_roles WHERE is_grantable = 'YES'")
+        let mayGrantAll = try hasPrivilege(among: ["ROLE_ADMIN ON *.*"])
+        return grantable.contains(role) || mayGrantAll && !connection.isMariaDB
+    }
+
+    private static func failure(lacking privilege: String) -> Failure {
+        Failure(.permissions, "the administrator lacks a privilege. Grant it \(privilege)")
     }
 
     private static func isUnsafe(_ privilege: String) -> Bool {

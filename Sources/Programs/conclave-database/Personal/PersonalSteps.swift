@@ -1,5 +1,14 @@
 import Glibc
 
+/// What a step of a personal login has done, and what it knows about the user's sessions.
+struct PersonalStepResult {
+    let message: String
+    /// Why sessions may outlast the rotation, and the remedy.
+    var remainingSessionsReason: String?
+    /// Whether the step has looked for sessions after the new password was set, and has proven that none is left.
+    var provesNoSessions = false
+}
+
 /// The engine-independent steps of a personal login's rotation.
 ///
 /// The server, the administrator and the role come from the function. The person may be able to write the secret, so
@@ -8,6 +17,8 @@ struct PersonalSteps<Users: PersonalUsers> {
     /// How often to try to lock a user whose own statements hold its row.
     private static var lockAttemptsMax: Int { 5 }
     private static var pollMicroseconds: UInt32 { 50_000 }
+    /// How long to wait for a connection to show its login, which it does once it has logged in or is idle.
+    private static var identificationTimeout: Duration { .seconds(2) }
 
     private let request: Request
     private let role: String
@@ -27,20 +38,25 @@ struct PersonalSteps<Users: PersonalUsers> {
         users = try Users(session, owner: owner)
     }
 
-    /// Returns a description of what was done.
-    func perform() throws(Failure) -> String {
-        switch request.action {
-        case .set: return try setPassword()
-        case .test: return try testPassword()
-        case .check, .login: return try dryRun()
-        case .revoke:
-            return try revokeAccess().first.map { "The user \(Self.lockedText($0))." } ?? "The user does not exist yet."
+    func perform() throws(Failure) -> PersonalStepResult {
+        do throws(Failure) {
+            switch request.action {
+            case .set: return try setPassword()
+            case .test: return try testPassword()
+            case .check, .login: return try dryRun()
+            case .revoke:
+                let user = try revokeAccess().markedUsers.first
+                return PersonalStepResult(
+                    message: user.map { "The user \(Self.lockedText($0))." } ?? "The user does not exist yet.")
+            }
+        } catch  where error.stage == .permissions {
+            throw error.advising((try? users.statementsForMissingRights(toGrant: role)) ?? [])
         }
     }
 
     /// Ends the access first, so that any later failure leaves the user locked.
-    private func setPassword() throws(Failure) -> String {
-        let markedUsers = try revokeAccess()
+    private func setPassword() throws(Failure) -> PersonalStepResult {
+        let (markedUsers, unidentified) = try revokeAccess()
         let warnings: Warnings
         do throws(Failure) {
             let login = try validLogin(request.pending, named: "AWSPENDING", markedUsers)
@@ -49,8 +65,9 @@ struct PersonalSteps<Users: PersonalUsers> {
         } catch {
             throw markedUsers.first.map { Self.failure(error, afterLocking: $0) } ?? error
         }
-        return try "The new password is set, and the user's sessions are ended."
-            + (warnings + replicaWarnings()).asNotes
+        return PersonalStepResult(
+            message: "The new password is set, and the user's sessions are ended." + warnings.asNotes,
+            remainingSessionsReason: try remainingSessionsReason(unidentified: unidentified))
     }
 
     private static func lockedText(_ user: Users.User) -> String {
@@ -65,48 +82,90 @@ struct PersonalSteps<Users: PersonalUsers> {
 
     /// Locks the secret's user, and ends its sessions. Without the lock, a session could change the new password just
     /// before it ends.
-    private func revokeAccess() throws(Failure) -> [Users.User] {
+    ///
+    /// - Returns: Also the connections that may be the user's.
+    private func revokeAccess() throws(Failure) -> (markedUsers: [Users.User], unidentified: Set<UInt64>) {
         let markedUsers = try users.markedUsers()
+        var unidentified: Set<UInt64> = []
         for user in markedUsers {
-            try lock(user)
-            do throws(Failure) { try endSessions(of: user) } catch { throw Self.failure(error, afterLocking: user) }
+            do throws(Failure) { try lock(user) } catch  where error.stage == .permissions {
+                revokeAccessWithoutLock(of: user)
+                throw error
+            }
+            do throws(Failure) { unidentified.formUnion(try endSessions(of: user)) } catch {
+                throw Self.failure(error, afterLocking: user)
+            }
         }
-        return markedUsers
+        return (markedUsers, unidentified)
+    }
+
+    /// Ends as much as the administrator's rights allow. The step fails anyway, so errors add nothing.
+    private func revokeAccessWithoutLock(of user: Users.User) {
+        try? users.discardPassword(of: user)
+        _ = try? endSessions(of: user)
+        // A session may have set a password just before it ended.
+        try? users.discardPassword(of: user)
     }
 
     /// A session blocks the lock while it has an uncommitted change of its own password, or reads the table of accounts.
     private func lock(_ user: Users.User) throws(Failure) {
-        // An administrator who may not end sessions must still lock the user.
-        do throws(Failure) { _ = try users.terminateSessions(of: user) } catch {
-            guard error.stage == .permissions else { throw error }
-        }
         for _ in 1..<Self.lockAttemptsMax {
-            do throws(Failure) { return try users.lock(user) } catch {
-                guard error.stage == .permissions else { throw error }
-                _ = try users.terminateSessions(of: user)
-            }
+            do throws(Failure) {
+                // An administrator who may not end sessions must still lock the user.
+                do throws(Failure) { _ = try users.terminateSessions(of: user) } catch
+                    where error.stage == .permissions
+                {}
+                return try users.lock(user)
+            } catch  where error.stage == .permissions {}
         }
         try users.lock(user)
     }
 
-    private func endSessions(of user: Users.User) throws(Failure) {
-        let deadline = ContinuousClock.now + .seconds(serverTimeoutSeconds)
-        while try users.terminateSessions(of: user) > 0 {
-            guard .now < deadline else {
+    /// Looks until no session of the user is left, since a session that was told to end can still finish a statement.
+    ///
+    /// The old password opens no session any more. So only the connections of the first look matter, and one that has
+    /// once shown another login is settled.
+    ///
+    /// - Returns: The connections that have never shown their login.
+    private func endSessions(of user: Users.User) throws(Failure) -> Set<UInt64> {
+        let start = ContinuousClock.now
+        var survey = try users.terminateSessions(of: user)
+        while !survey.own.isEmpty || !survey.unidentified.isEmpty && .now < start + Self.identificationTimeout {
+            guard .now < start + .seconds(serverTimeoutSeconds) else {
                 throw Failure(
                     .permissions, "sessions of '\(user.name)' have not ended within \(serverTimeoutSeconds) seconds")
             }
             usleep(Self.pollMicroseconds)
+            let candidates = survey.own.union(survey.unidentified)
+            survey = try users.terminateSessions(of: user)
+            survey.unidentified.formIntersection(candidates)
         }
+        return survey.unidentified
+    }
+
+    /// Returns nil if the server shows every session that the user can have.
+    private func remainingSessionsReason(unidentified: Set<UInt64> = []) throws(Failure) -> String? {
+        var reason = try users.hiddenSessionsReason()
+        if reason == nil, !unidentified.isEmpty {
+            reason =
+                "the server has not shown who has opened these connections: "
+                + "\(unidentified.sorted().map(String.init).summary). Rotate again once they have logged in or ended"
+        }
+        guard try users.hasReplicas() else { return reason }
+        return "the server has replicas, and a rotation ends no session on them. End the user's sessions there"
+            + (reason.map { ". Also, \($0)" } ?? "")
     }
 
     /// Fails only if the password does not decide who logs in. The server may admit people from their own hosts alone,
     /// and the person's own settings can break a login.
-    private func testPassword() throws(Failure) -> String {
+    private func testPassword() throws(Failure) -> PersonalStepResult {
         let markedUsers = try users.markedUsers()
         // Ends a login that was halfway through its handshake during setSecret.
-        for user in markedUsers { try endSessions(of: user) }
+        var unidentified: Set<UInt64> = []
+        for user in markedUsers { unidentified.formUnion(try endSessions(of: user)) }
         let login = try validLogin(request.pending, named: "AWSPENDING", markedUsers)
+        let reason = try remainingSessionsReason(unidentified: unidentified)
+        var message = "The new password works."
         var connection = administrator.withCredentials(of: login)
         connection.database = login.database
         var personalSession: Users.Session?
@@ -115,16 +174,17 @@ struct PersonalSteps<Users: PersonalUsers> {
             try personalSession?.confirmLogin()
         } catch {
             if error.isWrongPassword || personalSession != nil && error.stage == .login { throw error }
-            return "The new password is set." + ["the runner could not log in with it: \(error.reason)"].asNotes
+            message = "The new password is set." + ["the runner could not log in with it: \(error.reason)"].asNotes
         }
-        return "The new password works."
+        return PersonalStepResult(
+            message: message, remainingSessionsReason: reason, provesNoSessions: reason == nil && !markedUsers.isEmpty)
     }
 
     /// Never logs in as the person: a rotation repairs a password that the server refuses.
-    private func dryRun() throws(Failure) -> String {
+    private func dryRun() throws(Failure) -> PersonalStepResult {
         let markedUsers = try users.markedUsers()
         let login = try validLogin(request.pending, named: "the secret", markedUsers)
-        var warnings = try replicaWarnings()
+        var warnings: Warnings = []
         if let named = try? Login(request.current, named: "the secret", for: request.engine), !isOnServer(named) {
             let mismatch = "the secret names \(named.server), but this function manages \(administrator.server)"
             guard !markedUsers.isEmpty else {
@@ -134,8 +194,10 @@ struct PersonalSteps<Users: PersonalUsers> {
         }
         try users.dryRun(login, memberOf: role)
         let connection = administrator.connectionSummary(isEncrypted: session.isEncrypted)
-        return "Network: the server answers. Connection: \(connection). Login: the administrator works. "
-            + "Rights: the administrator may set up '\(login.user)'." + warnings.asNotes
+        return PersonalStepResult(
+            message: "Network: the server answers. Connection: \(connection). Login: the administrator works. "
+                + "Rights: the administrator may set up '\(login.user)'." + warnings.asNotes,
+            remainingSessionsReason: try remainingSessionsReason())
     }
 
     private func validLogin(_ value: DatabaseSecret?, named name: String, _ markedUsers: [Users.User]) throws(Failure)
@@ -158,8 +220,4 @@ struct PersonalSteps<Users: PersonalUsers> {
     }
 
     private func isOnServer(_ login: Login) -> Bool { login.server.lowercased() == administrator.server.lowercased() }
-
-    private func replicaWarnings() throws(Failure) -> Warnings {
-        try users.hasReplicas() ? ["the server has replicas, and a rotation ends no session on them"] : []
-    }
 }

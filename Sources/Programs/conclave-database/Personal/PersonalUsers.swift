@@ -24,25 +24,43 @@ protocol PersonalUsers {
     /// Fails if the administrator lacks a privilege that a rotation needs. Changes nothing.
     func dryRun(_ login: Login, memberOf role: String) throws(Failure)
 
+    /// Returns the statements with which a superuser gives the administrator the rights that it lacks, also those on
+    /// the existing user. Changes nothing.
+    func statementsForMissingRights(toGrant role: String) throws(Failure) -> [String]
+
     /// Creates the user, marked and locked. No crash leaves it without its mark.
     func createUser(_ name: String) throws(Failure) -> User
 
     /// Makes the server refuse the user's logins.
     func lock(_ user: User) throws(Failure)
 
-    /// Tells the user's sessions to end, and returns how many there were.
-    func terminateSessions(of user: User) throws(Failure) -> Int
+    /// Makes the user's password useless, if the administrator can do that without the right to lock the user.
+    func discardPassword(of user: User) throws(Failure)
+
+    /// Tells the sessions that the user has opened to end, whatever code they run, and no other session.
+    func terminateSessions(of user: User) throws(Failure) -> SessionSurvey
+
+    /// Returns the cause and the remedy if the server's setup hides who has opened a session.
+    func hiddenSessionsReason() throws(Failure) -> String?
 
     /// Makes `role` the user's only role, sets the password, and undoes ``lock(_:)``. Keeps a lock that somebody has
     /// set by hand.
     func activate(_ user: User, with login: Login, memberOf role: String) throws(Failure) -> Warnings
 
-    /// Whether other servers replicate from this one.
+    /// Whether other servers have copies of this one's users, and so may have sessions of them.
     func hasReplicas() throws(Failure) -> Bool
 }
 
 protocol PersonalUser {
     var name: String { get }
+}
+
+/// One look at the server's connections, by their IDs.
+struct SessionSurvey {
+    /// The user's sessions.
+    var own: Set<UInt64> = []
+    /// The connections that may be the user's: logins in progress, and sessions whose login the server hides.
+    var unidentified: Set<UInt64> = []
 }
 
 extension Failure {

@@ -8,6 +8,7 @@ struct PostgreSQLPersonalUsers: PersonalUsers {
     private static let unsafeRoles = [
         "pg_execute_server_program", "pg_read_server_files", "pg_write_server_files", "pg_signal_backend",
     ]
+    private static let isBeforeVersion16 = "current_setting('server_version_num')::int < 160000"
 
     private let session: PostgreSQLSession
     private let mark: String
@@ -63,9 +64,25 @@ struct PostgreSQLPersonalUsers: PersonalUsers {
     func dryRun(_ login: Login, memberOf role: String) throws(Failure) {
         try transaction(endingWith: "ROLLBACK") { () throws(Failure) in
             if try connection.role(login.user) == nil { try create(login.user) }
+            try checkMayAlter(login.user)
             try grant(role, to: login.user)
             try session.setPassword(PostgreSQLSession.dryRunPassword, for: login.user, asMD5: login.wantsMD5)
             try actAs(login.user)
+        }
+    }
+
+    func statementsForMissingRights(toGrant role: String) throws(Failure) -> [String] {
+        try transaction { () throws(Failure) in
+            let names = try connection.run("SELECT current_user, quote_ident(current_user)").joined().map { $0 }
+            guard let attributes = try connection.role(names[0])?.attributes, !attributes.contains("SUPERUSER") else {
+                return []
+            }
+            var statements = attributes.contains("CREATEROLE") ? [] : ["ALTER ROLE \(names[1]) CREATEROLE"]
+            for name in try [role] + roles(markedWith: [mark, lockedMark])
+            where try connection.lacksAdminOption(on: name) {
+                statements.append("GRANT \(name.asIdentifier) TO \(names[1]) WITH ADMIN OPTION")
+            }
+            return statements
         }
     }
 
@@ -77,19 +94,40 @@ struct PostgreSQLPersonalUsers: PersonalUsers {
     func lock(_ user: User) throws(Failure) {
         try transaction { () throws(Failure) in
             guard try connection.role(user.name)?.canLogIn == true else { return }
+            try checkMayAlter(user.name)
             try connection.run("SET LOCAL lock_timeout = '1s'; ALTER ROLE \(user.name.asIdentifier) NOLOGIN")
             try setMark(lockedMark, on: user.name)
         }
     }
 
-    func terminateSessions(of user: User) throws(Failure) -> Int {
+    /// Every role may change its own password, so a member needs no further right for this.
+    func discardPassword(of user: User) throws(Failure) {
         try transaction { () throws(Failure) in
             try actAs(user.name)
-            return try connection.run(
-                "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = \(user.name.asLiteral)"
-            ).count
+            try connection.run("SET LOCAL lock_timeout = '1s'; ALTER ROLE \(user.name.asIdentifier) PASSWORD NULL")
         }
     }
+
+    /// `usename` is the login, whichever role the session has taken since.
+    func terminateSessions(of user: User) throws(Failure) -> SessionSurvey {
+        try transaction { () throws(Failure) in
+            func ids(_ query: String) throws(Failure) -> Set<UInt64> {
+                Set(try connection.run(query).compactMap { UInt64($0[0]) })
+            }
+            // A member of pg_signal_backend may end sessions without any right on the user.
+            let lacksAdminOption = try connection.lacksAdminOption(on: user.name)
+            if try canActAs(user.name) || !lacksAdminOption { try actAs(user.name) }
+            // A login is a transaction, which ends only after pg_stat_activity has the user. So in this order, no login
+            // is missed.
+            let inTransaction = try ids("SELECT pid FROM pg_locks WHERE locktype = 'virtualxid'")
+            let identified = try ids("SELECT pid FROM pg_stat_activity WHERE usesysid IS NOT NULL OR datid IS NOT NULL")
+            let own = try ids(
+                "SELECT pid, pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = \(user.name.asLiteral)")
+            return SessionSurvey(own: own, unidentified: inTransaction.subtracting(identified))
+        }
+    }
+
+    func hiddenSessionsReason() -> String? { nil }
 
     func activate(_ user: User, with login: Login, memberOf role: String) throws(Failure) -> Warnings {
         try transaction { () throws(Failure) in
@@ -115,8 +153,14 @@ struct PostgreSQLPersonalUsers: PersonalUsers {
         }
     }
 
+    /// A slot stands for a replica that is disconnected. Logical replication copies no users.
     func hasReplicas() throws(Failure) -> Bool {
-        try !connection.run("SELECT 1 FROM pg_catalog.pg_stat_replication").isEmpty
+        try !connection.run(
+            """
+            SELECT 1 FROM pg_catalog.pg_stat_replication FULL JOIN pg_catalog.pg_replication_slots ON pid = active_pid
+            WHERE slot_type IS DISTINCT FROM 'logical'
+            """
+        ).isEmpty
     }
 
     // MARK: Statements within a transaction
@@ -147,6 +191,7 @@ struct PostgreSQLPersonalUsers: PersonalUsers {
     private func create(_ name: String) throws(Failure) {
         try connection.run("CREATE ROLE \(name.asIdentifier) NOLOGIN")
         try setMark(lockedMark, on: name)
+        try becomeMember(of: name)
     }
 
     private func setMark(_ mark: String, on name: String) throws(Failure) {
@@ -154,21 +199,38 @@ struct PostgreSQLPersonalUsers: PersonalUsers {
     }
 
     private func grant(_ role: String, to name: String) throws(Failure) {
-        // The server's own error does not say what to do.
-        if try connection.lacksAdminOption(on: role) {
-            let administrator = try connection.run("SELECT quote_ident(current_user)").joined().joined()
+        guard try !connection.lacksAdminOption(on: role) else {
             throw Failure(.permissions, "the administrator may not grant '\(role)'")
-                .advising(["GRANT \(role.asIdentifier) TO \(administrator) WITH ADMIN OPTION"])
         }
         try connection.run("GRANT \(role.asIdentifier) TO \(name.asIdentifier)")
     }
 
+    private func checkMayAlter(_ name: String) throws(Failure) {
+        guard try connection.lacksAdminOption(on: name) else { return }
+        throw Failure(.permissions, "the administrator may not alter the user '\(name)'")
+    }
+
     /// Switches to the user's role, which may end the user's sessions. That needs neither a superuser nor INHERIT.
     private func actAs(_ name: String) throws(Failure) {
-        let privilege = "CASE WHEN current_setting('server_version_num')::int < 160000 THEN 'MEMBER' ELSE 'SET' END"
-        if try connection.run("SELECT pg_has_role(\(name.asLiteral), \(privilege))") != [["t"]] {
-            try connection.run("GRANT \(name.asIdentifier) TO SESSION_USER")
-        }
+        try becomeMember(of: name)
         try connection.run("SET LOCAL ROLE \(name.asIdentifier)")
+    }
+
+    private func canActAs(_ name: String) throws(Failure) -> Bool {
+        let privilege = "CASE WHEN \(Self.isBeforeVersion16) THEN 'MEMBER' ELSE 'SET' END"
+        return try connection.run("SELECT pg_has_role(\(name.asLiteral), \(privilege))") == [["t"]]
+    }
+
+    /// Since PostgreSQL 16, only ADMIN OPTION lets the administrator alter the user, and an upgrade of the server grants
+    /// none. So on older servers, the administrator takes that option while CREATEROLE still allows it.
+    private func becomeMember(of name: String) throws(Failure) {
+        let takesAdminOption =
+            try connection.run(
+                """
+                SELECT \(Self.isBeforeVersion16) AND rolcreaterole AND NOT pg_has_role(\(name.asLiteral), 'MEMBER WITH ADMIN OPTION')
+                FROM pg_roles WHERE rolname = current_user
+                """) == [["t"]]
+        guard try !canActAs(name) || takesAdminOption else { return }
+        try connection.run("GRANT \(name.asIdentifier) TO SESSION_USER\(takesAdminOption ? " WITH ADMIN OPTION" : "")")
     }
 }

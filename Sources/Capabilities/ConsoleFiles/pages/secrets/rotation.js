@@ -139,7 +139,14 @@ function notices(secret, rotation) {
   const isOutdated = isLoginInDoubt(rotation) || secret.LastChangedDate > last?.Date;
   const hasResult = rotation.State !== "replica" && (last?.Kind === "testFailed" || (last?.Kind === "testSucceeded" && !isOutdated));
   const check = rotation.isChecking ? notice("", "A check of the login is under way.") : hasResult && resultNotice(last);
-  return [clusterPauseNotice(rotation), loginNotice(secret, rotation), progress(secret, rotation), check, missingRunner(rotation)];
+  return [clusterPauseNotice(rotation), loginNotice(secret, rotation), progress(secret, rotation), notesNotice(rotation), check, missingRunner(rotation)];
+}
+
+/** Renders what the steps of the last successful rotation have reported. */
+function notesNotice({ RemainingSessions, Notes = [] }) {
+  const notes = Notes.map((note) => h("p", `Note: ${note}.`));
+  if (RemainingSessions) return notice("warn", "Open sessions may remain.", h("p", `Cause: ${RemainingSessions}.`), notes);
+  return notes.length > 0 && notice("warn", "The last rotation succeeded, with notes.", notes);
 }
 
 function progress(secret, rotation) {
