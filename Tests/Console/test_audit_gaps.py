@@ -9,6 +9,7 @@ from support.cluster import Cluster
 from support.copies import OldSnapshot
 from support.keys import user
 from support.marks import LONG
+from support.regions import AWAY, Regions
 from support.trail_gaps import prune_trail
 
 pytestmark = [pytest.mark.about("audit"), LONG]
@@ -43,3 +44,26 @@ def test_pages_give_no_all_clear(window, tmp_path, request, fault):
         console.page.keyboard.press("Escape")
     for viewer in (console, window(node).load().sign_in(limited)):
         viewer.load("secrets", "db", "activity").assert_text("Activity", WARNING)
+
+
+def test_pages_name_the_region_that_has_served_a_secret(window, tmp_path, request):
+    regions = Regions(tmp_path, options=("--audit", "true"))
+    request.addfinalizer(regions.end)
+    node = regions.home
+    regions.create_replicated("db", "x")
+    limited = user(node, "cloudtrail:LookupEvents", "secretsmanager:*").credentials
+    console = window(node).load().sign_in()
+    console.load("audit", secret="db", since="30d").assert_text("CreateSecret")
+    console.assert_no_text(WARNING)
+
+    regions.away.client().get_secret_value(SecretId="db")
+    gap = f"Records of region {AWAY} may be missing"
+    for viewer in (console, window(node).load().sign_in(limited)):
+        viewer.load("secrets", "db", "activity").assert_text("Activity", WARNING, gap)
+    console.load("audit", secret="db", since="30d").assert_text("Export CSV", WARNING, gap)
+    console.press("Export CSV")
+    with console.page.expect_download() as download:
+        console.press("Download")
+    lines = download.value.path().read_text().splitlines()
+    assert gap in lines[-2] and "This report may be incomplete." in lines[-1]
+    window(regions.away).load().sign_in().assert_text("Recent changes", "it is the home of these names")

@@ -7,6 +7,19 @@ package enum CSVTable {
         ([headers] + rows).map { $0.map(cell).joined(separator: ",") + "\n" }.joined()
     }
 
+    /// Formats a report. A file is passed on without the exit status and the standard error, so an incomplete one ends
+    /// with a row for each reason, and one that says so.
+    ///
+    /// - Parameters:
+    ///   - incompleteReasons: Empty if the report is complete.
+    ///   - noteRow: Returns the first cells of a sentence's row. By default the sentence is in the first column.
+    package static func report(
+        _ headers: [String], _ rows: [[String]], incompleteReasons: [String], noteRow: (String) -> [String] = { [$0] }
+    ) -> String {
+        let notes = incompleteReasons.isEmpty ? [] : incompleteReasons + ["This report may be incomplete."]
+        return text(headers, rows + notes.map(noteRow).map { $0 + repeatElement("", count: headers.count - $0.count) })
+    }
+
     /// Puts an apostrophe before whatever could start a formula. That includes text after a comma or a semicolon, since
     /// a spreadsheet that expects another separator ignores the quotes and splits the cell.
     private static func cell(_ text: String) -> String {

@@ -41,6 +41,10 @@ package struct AuditCapability: Capability, RemovalObserver {
     package static var adminRoutes: [AdminRoute<Self>] {
         [
             AdminRoute(AuditRequest.self) { try await $0.handler.answer($1) },
+            AdminRoute(RegionGapRequest.self) {
+                let client = try await AuditClient(inProcess: $0.node, isLaterPage: true)
+                return AdminHandler.Response(json: try await client.regionGaps(for: $1.question))
+            },
             AdminRoute(TrailSetting.Request.self) { capability, _ in
                 AdminHandler.Response(json: try TrailSetting(on: capability.node))
             },
@@ -105,7 +109,8 @@ package struct AuditCapability: Capability, RemovalObserver {
     package var forwardsTrail: Bool { audit?.forwarders.isEmpty == false }
 
     package func makeComponents() -> [any Component] {
-        [SharedVerification(on: node)] + (audit.map { [$0.recorder] } ?? [])
+        [SharedVerification(on: node), RegionTrails(on: node, queue: handler.copier.regionQuestions)]
+            + (audit.map { [$0.recorder] } ?? [])
     }
 
     package func serve(_ services: Services) async -> [any LeaderTask] {

@@ -55,6 +55,8 @@ package struct LocalClusterContext: Sendable {
         return copy
     }
 
+    package func component<Kind: Component>(_ kind: Kind.Type) -> Kind { state.component(kind) }
+
     func credential() async throws -> Credential { try await credentialProvider() }
 
     /// Describes this cluster to other regions. Returns nil if this node has not caught up yet.

@@ -43,7 +43,7 @@ package struct ReplicasCapability: Capability {
         ]
     }
 
-    private let node: NodeContext
+    let node: NodeContext
     let listener: RegionListener
     let contactTracker = RegionContactTracker()
     private let predecessorTracker = PredecessorTracker()
@@ -80,7 +80,7 @@ package struct ReplicasCapability: Capability {
         let member = node.member
         let clock = node.member.node.clock
         var localCluster = LocalClusterContext(
-            services.state, channelTypes: StandbyRegistry.channelTypes,
+            services.state, channelTypes: StandbyRegistry.channelTypes + [TrailChannel.self],
             overwriteAuthorizer: ReplicationAuthorizer(services), functionCheck: StandbyFunctionCheck(services),
             clock: { clock.now }
         ) { try await member.credential() }

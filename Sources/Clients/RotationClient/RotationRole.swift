@@ -23,7 +23,7 @@ package struct RotationRole {
 
     package static let path = "/conclave-functions/"
     package static let policyName = "rotation"
-    private static let trustPolicy = """
+    package static let trustPolicy = """
         {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"sts:AssumeRole","Principal":{"Service":"lambda.amazonaws.com"}}]}
         """
 

@@ -107,7 +107,7 @@ struct SecretList: AsyncParsableCommand {
         let searches = try makeSearches()
         let cutoff = try olderThan.map(Self.cutoffTime)
         let client = try APIClient(try identity.settingsSource(), retryPolicy: .interactive)
-        var isComplete = true
+        var incompleteReasons: [String] = []
         var secrets: [JSONValue] = []
         var parameters: [JSONValue] = []
         var requestable: Set<String> = []
@@ -118,7 +118,7 @@ struct SecretList: AsyncParsableCommand {
                 ? nil : await client.requestOffer(for: search, beyond: results, pagesMax: .max)
             if cutoff != nil, let gap = try await unknownAges(in: results, of: search, client) {
                 FileHandles.printToStandardError(gap)
-                isComplete = false
+                incompleteReasons.append(gap)
             }
             secrets += results.secrets
             parameters += results.parameters
@@ -140,8 +140,8 @@ struct SecretList: AsyncParsableCommand {
             parameter.name = ValueReference.parameterPrefix + parameter.name
             rows.append(parameter)
         }
-        show(listing, rows)
-        guard isComplete else { throw ExitCode(2) }
+        show(listing, rows, incompleteReasons: incompleteReasons)
+        guard incompleteReasons.isEmpty else { throw ExitCode(2) }
         if let cutoff, rows.isEmpty, case let count = entries(secrets + parameters).count, count > 0 {
             FileHandles.printToStandardError(
                 "No value that you may describe is from before \(cutoff). Names checked: \(count).")
@@ -181,15 +181,15 @@ struct SecretList: AsyncParsableCommand {
             ? nil : "Secrets may be missing: you lack secretsmanager:DescribeSecret on \(hiddenCount) of them."
     }
 
-    private func show(_ listing: Listing, _ entries: [Entry]) {
+    private func show(_ listing: Listing, _ entries: [Entry], incompleteReasons: [String]) {
         switch format {
         case .json: FileHandles.print(JSONText.line(listing))
         case .csv:
             let rows = entries.map {
                 [$0.name, $0.arn, $0.valueCreated ?? "", $0.lastChanged ?? "", $0.deleted ?? "", $0.description ?? ""]
             }
-            FileHandles.print(
-                CSVTable.text(["name", "arn", "value_created", "last_changed", "deleted", "description"], rows))
+            let headers = ["name", "arn", "value_created", "last_changed", "deleted", "description"]
+            FileHandles.print(CSVTable.report(headers, rows, incompleteReasons: incompleteReasons))
         case .text:
             guard !entries.isEmpty else { return }
             FileHandles.print(LineWrapping.wrap(tree ? NameTree.text(entries.map(\.name)) : table(entries)))

@@ -16,11 +16,14 @@ from support.audit import AUDITED
 from support.cluster import Cluster
 from support.copies import OldSnapshot
 from support.exposure import administrator, provider  # noqa: F401
+from support.failover_calls import error_of, promote
 from support.findings import WATCHED, finding_log_lines, finding_metric, findings_with_code, wait_for_no_finding
+from support.keys import user
 from support.marks import LONG
 from support.metrics import metrics
 from support.node import REPOSITORY, executable, plain_environment, with_options
 from support.operator import conclave
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions, share_accounts
 from support.sign_in import enable
 from support.trail_gaps import prune_trail
 from support.waiting import wait_for
@@ -59,6 +62,8 @@ READERS = {
     "SearchAuditRecords.swift": "search, here",
     "TrailScanner.swift": "offboard, here",
     "TrailAdminQuery.swift": "usage and who-can, here",
+    "RegionGapFinder.swift": "the pairings and replicas of a period, in test_region_gaps.py",
+    "RegionTrails.swift": "another region's question, here and in test_region_gaps.py",
     "RequestActivity.swift": "falls back to all that the request covered; see Tests/Clients/exposure",
     # The console's pages are in Tests/Console/test_audit_gaps.py.
     "audit/activity.js": "the Audit page and the Activity tab",
@@ -134,15 +139,19 @@ def test_question_without_a_period_says_how_far_it_looked(scene, place):
         assert done.returncode == expected[0] and expected[1] in done.stderr, done
 
 
-def test_tail_reports_the_gap(scene):
-    words = [executable(), "audit", "tail", "--secret", SECRET, "--data-dir", scene.node.data]
+def first_warning_of_tail(node):
+    words = [executable(), "audit", "tail", "--secret", SECRET, "--data-dir", node.data]
     with subprocess.Popen(
         words, env=plain_environment(), stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True
     ) as tail:
         try:
-            assert "missing" in tail.stderr.readline()
+            return tail.stderr.readline()
         finally:
             tail.terminate()
+
+
+def test_tail_reports_the_gap(scene):
+    assert "missing" in first_warning_of_tail(scene.node)
 
 
 def test_lookup_events_reports_the_gap(scene):
@@ -158,6 +167,49 @@ def test_question_that_avoids_the_gap_is_complete(scene):
     for options in (("--since", "1s"), ("--until", "2020-01-01"), ("--since", "30d", "--limit", "1")):
         done = run(scene, ("audit", "search", *options), "node")
         assert done.returncode == 0 and "may be missing" not in done.stderr, done
+
+
+@pytest.mark.parametrize("event", ["read at the standby", pytest.param("promotion", marks=LONG)])
+def test_every_reader_names_the_other_region(tmp_path, request, provider, event):
+    regions = Regions(tmp_path, options=("--audit", "true"))
+    request.addfinalizer(regions.end)
+    share_accounts(regions)
+    for node in regions.nodes:
+        request.addfinalizer(node.kill)
+        enable(node, provider)
+    person, stranger = administrator(regions.home, provider), user(regions.home)
+    regions.region_command(regions.home, "standby", "add", AWAY, "--prefix", "prod/")
+    regions.home.client().create_secret(Name=SECRET, SecretString="x")
+    regions.wait_until_delivered(regions.home)
+    scene = SimpleNamespace(node=regions.home, person=person.email)
+    for words in WITH_PERIOD + WITHOUT_PERIOD:
+        done = run(scene, words, "node")
+        assert done.returncode == 0 and "Records of region" not in done.stderr, done
+
+    if event == "promotion":
+        assert person.read(SECRET) == "ok"
+        regions.home.kill()
+        promote(regions)
+        person.sign_in(node=regions.away)
+        scene.node, other = regions.away, HOME
+    else:
+        assert person.sign_in(node=regions.away).read(SECRET) == "ok"
+        read = (regions.away, "GetSecretValue", {"SecretId": SECRET}, stranger.credentials)
+        wait_for(lambda: error_of(*read) == "AccessDeniedException", ARRIVES_SECONDS, "a refusal")
+        other = AWAY
+    gap = re.compile(f"Records of region {other} may be missing: .*\\. Ask there too\\.")
+    for place in ("node", "laptop") if event == "promotion" else ("laptop",):
+        for words in WITH_PERIOD + WITHOUT_PERIOD:
+            done = run(scene, words, place)
+            assert done.returncode == (2 if words in WITH_PERIOD else 0) and gap.search(done.stderr), done
+            assert "No value that they read" not in done.stdout and "No change of a grant" not in done.stdout
+            if "--unused" in words:
+                assert SECRET not in done.stdout
+            if "csv" in words:
+                assert gap.search(done.stdout) and "may be incomplete" in done.stdout.splitlines()[-1]
+    assert gap.search(first_warning_of_tail(scene.node))
+    assert set(lookup_events(scene.node)) == {"Events"}
+    assert gap.search(*lookup_events(scene.node, IncludeRegionGaps=True)["RegionGaps"])
 
 
 @LONG

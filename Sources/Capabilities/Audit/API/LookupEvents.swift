@@ -36,6 +36,8 @@ enum LookupEvents: Operation {
         let category: String?
         let maxResults: Int64?
         let nextToken: String?
+        /// A Conclave extension, for the console: asks for ``Output/regionGaps``.
+        let includesRegionGaps: Bool
 
         init(reading members: inout Members) {
             attribute = members.optional("LookupAttributes", StructureListShape(Attribute.self))?.first
@@ -44,6 +46,7 @@ enum LookupEvents: Operation {
             category = members.optional("EventCategory", StringShape())
             maxResults = members.optional("MaxResults", IntegerShape(range: Int64(Int32.min)...Int64(Int32.max)))
             nextToken = members.optional("NextToken", Shapes.nextToken)
+            includesRegionGaps = members.optional("IncludeRegionGaps", BooleanShape()) ?? false
         }
     }
 
@@ -53,12 +56,15 @@ enum LookupEvents: Operation {
         var missingNodes: [UInt64] = []
         /// How far a search without a start has looked, in milliseconds since 1970; nil if no gap limits it.
         var trailStart: Int64?
+        /// Only on the first page.
+        var regionGaps: [RegionGap] = []
 
         func write(to json: inout JSONWriter) {
             json.array("Events", events) { json, event in json.object { event.writeLookupResult(to: &$0) } }
             json.member("NextToken", ifPresent: nextToken)
             if !missingNodes.isEmpty { json.array("MissingNodes", missingNodes) { $0.integer(Int64($1)) } }
             if let trailStart { json.member("TrailStart", trailStart / 1_000) }
+            if !regionGaps.isEmpty { json.array("RegionGaps", regionGaps) { $0.string($1.sentence) } }
         }
     }
 
@@ -81,6 +87,8 @@ enum LookupEvents: Operation {
         ])
         let positions = try decodePositions(in: input.nextToken, scope, call)
         let limit = min(input.maxResults.map { Int($0) } ?? eventsMax, eventsMax)
+        let regionQuestion =
+            input.includesRegionGaps && input.nextToken == nil ? regionGapQuery(input, query, call) : nil
         let output = call.eventLoop.makeFutureWithTask {
             var search = try ClusterSearch(query, in: recorder.clusterTrails, from: positions, pageSize: eventsMax + 1)
             var output = Output()
@@ -102,6 +110,9 @@ enum LookupEvents: Operation {
                 output.nextToken = encodePageToken(for: search.positions, scope, call)
             }
             output.missingNodes = missingNodes.sorted()
+            if let regionQuestion {
+                output.regionGaps = try await call.services.state.component(RegionTrails.self).gaps(for: regionQuestion)
+            }
             return output
         }
         return .later(output)
@@ -142,6 +153,20 @@ enum LookupEvents: Operation {
         default: throw APIError(.cloudTrail(.invalidAttributes), "Lookup attribute key cannot be null or empty.")
         }
         return query
+    }
+
+    private static func regionGapQuery(_ input: Input, _ query: AuditQuery, _ call: Call) -> RegionGapQuery {
+        let account = call.account.description
+        guard let attribute = input.attribute, attribute.key == "ResourceName" else {
+            return RegionGapQuery(query: query, viewerAccount: account, includesAccountCalls: true)
+        }
+        let names = attribute.value.contains(":") ? [attribute.value] : [attribute.value, "ssm:" + attribute.value]
+        var question = RegionGapQuery(query: AuditQuery(), names: names, viewerAccount: account)
+        (question.query.since, question.query.until) = (query.since, query.until)
+        question.query.require(account, in: .account)
+        // A name that is too long for a pattern only leaves the filter wider.
+        try? question.query.require(anyOf: names) { try $0.require(secret: RegionGapQuery.inAnyRegion($1)) }
+        return question
     }
 
     private static func encodePageToken(for positions: [UInt64: UInt64], _ scope: PageTokens.Scope, _ call: Call)

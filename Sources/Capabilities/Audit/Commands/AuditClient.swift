@@ -67,6 +67,18 @@ package struct AuditClient: ClusterTrails {
         try await send(node, .search(query, from: start, limit: limit))
     }
 
+    /// Returns the other regions whose records may belong in the answer. A node before release 0.13.0 reports none.
+    func regionGaps(for question: RegionGapQuery) async throws -> [RegionGap] {
+        switch transport {
+        case .inProcess(let node): return try await RegionGapFinder(node: node, client: self, question: question).gaps()
+        case .socket(let node):
+            guard overview.findsRegionGaps == true else { return [] }
+            return try await runBlocking {
+                try JSONText.value([RegionGap].self, from: try node.sendRequest(RegionGapRequest(question: question)))
+            }
+        }
+    }
+
     /// Notices to include in the first page of each response.
     var notices: [String] {
         trailSetting?.isOff == true

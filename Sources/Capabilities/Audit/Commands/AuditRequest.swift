@@ -33,6 +33,16 @@ enum AuditRequest: AdminRequest {
     }
 }
 
+/// The response is a list of ``RegionGap``. Only for a node whose ``AuditOverview/findsRegionGaps`` is true.
+struct RegionGapRequest: AdminRequest {
+    let question: RegionGapQuery
+
+    static var jsonWrapperKey: String? { "auditRegionGaps" }
+    var timeoutSeconds: Int { 60 }
+    /// The command's ``AuditRequest/overview(command:)`` has the record.
+    var auditFields: AuditFields? { nil }
+}
+
 struct AuditOverview: Codable, Sendable {
     struct Member: Codable, Sendable {
         let id: UInt64
@@ -54,6 +64,8 @@ struct AuditOverview: Codable, Sendable {
     let searched: [UInt64]?
     /// True if all nodes count a parameter's decryption by KMS as a read. Nil from a node before release 0.12.0.
     var countsKmsReads: Bool?
+    /// Nil from a node before release 0.13.0.
+    var findsRegionGaps: Bool?
 
     /// The trails that a cluster-wide search reads, by ``ChainID/key``.
     var trails: [UInt64] { searched ?? members.filter { !$0.isRemoved }.map(\.id) }

@@ -21,10 +21,27 @@ package struct PeriodOptions: ParsableArguments {
     package func bounds() throws -> (since: String, until: String?) {
         let start = try Moment(since ?? "30d", option: "--since")
         let end = try until.map { try Moment($0, option: "--until") }
+        if let since { Self.warnOfMonths(since, option: "--since") }
+        if let until { Self.warnOfMonths(until, option: "--until") }
         let now = WallClock.milliseconds
         if since == nil, let end, end.millisecondsSince1970(now: now) <= start.millisecondsSince1970(now: now) {
             throw CommandFailure("--until is before the default start, 30 days ago; give --since too")
         }
         return (start.canonicalText, end?.canonicalText)
+    }
+
+    /// Returns a period as reports name it.
+    package static func text(since: String, until: String?) -> String {
+        "since \(since)" + (until.map { ", before \($0)" } ?? "")
+    }
+
+    /// A report is about months more often than about a few minutes.
+    private static func warnOfMonths(_ text: String, option: String) {
+        guard text.trimmed.hasSuffix("m"), let count = Int(text.trimmed.dropLast()), (1...24).contains(count) else {
+            return
+        }
+        RawSetting(text: text, origin: option).warn(
+            "is not read as months, because m means minutes; write \(count)min for minutes, or \(count * 30)d for months"
+        )
     }
 }

@@ -7,9 +7,10 @@ internal import Operator
 /// `conclave secret usage`
 package struct SecretUsage: AsyncParsableCommand {
     private struct Report: Encodable {
-        /// The period and `isComplete` are shown only for a review, so that other output stays the same between runs.
+        /// The period is shown only for a review, so that other output stays the same between runs.
         var since: String?
         var until: String?
+        /// Nil for a complete report that is no review.
         var isComplete: Bool?
         var secrets: [SecretUsageSummary] = []
     }
@@ -90,13 +91,25 @@ package struct SecretUsage: AsyncParsableCommand {
             }
             report.secrets += found
         }
+        if unused, report.secrets.contains(where: { $0.hasRegionGap && $0.readings.isEmpty }) {
+            FileHandles.printToStandardError(
+                "Names that another region may have served are not listed as unused. "
+                    + "Run the command without --unused in each region, and compare their reads.")
+        }
         var seenARNs: Set<String> = []
         report.secrets = report.secrets.filter {
             seenARNs.insert($0.arn).inserted
                 && (principal.isEmpty && !readers ? !unused || $0.unused : !$0.readings.isEmpty)
         }.sorted { $0.arn < $1.arn }
-        if isReview { report.isComplete = !reader.isIncomplete } else { report.since = nil }
-        FileHandles.print(output(report, asOneTable: hasPattern))
+        if isReview || reader.isIncomplete { report.isComplete = !reader.isIncomplete }
+        if !isReview { report.since = nil }
+        let periodText =
+            report.since.map { PeriodOptions.text(since: $0, until: report.until) }
+            ?? (days == 1 ? "in the last day" : "in the last \(days ?? 30) days")
+        // The rows of a complete CSV file have no place for the period.
+        if format == .csv { FileHandles.printToStandardError("Reads \(periodText).") }
+        let reasons = reader.isIncomplete ? reader.reportedSentences : []
+        FileHandles.print(output(report, period: periodText, incompleteReasons: reasons, asOneTable: hasPattern))
         try reader.throwIfIncomplete()
     }
 
@@ -110,10 +123,12 @@ package struct SecretUsage: AsyncParsableCommand {
         var secrets = [GetSecretUsage.Secret]()
         // Read totals, keyed by secret ARN and then by [version, reader].
         var readTotals: [String: [[String]: GetSecretUsage.Reads]] = [:]
+        var hasRegionGap = false
         repeat {
             var page = try await reader.run(query)
             if !needsRecords { page.gaps.interruptions = nil }
             reader.reportGaps(page.gaps)
+            hasRegionGap = hasRegionGap || page.gaps.regions != nil
             secrets += page.secrets
             for var reads in page.reads {
                 let key = [reads.version, reads.reader]
@@ -129,7 +144,9 @@ package struct SecretUsage: AsyncParsableCommand {
         } while query.nextToken != nil
         let since = report.since ?? ""
         var summaries = secrets.map {
-            SecretUsageSummary($0, Array((readTotals.removeValue(forKey: $0.arn) ?? [:]).values), since: since)
+            SecretUsageSummary(
+                $0, Array((readTotals.removeValue(forKey: $0.arn) ?? [:]).values), since: since,
+                hasRegionGap: hasRegionGap)
         }
         for (arn, totals) in readTotals where isReview {
             let secret = GetSecretUsage.Secret(
@@ -142,15 +159,21 @@ package struct SecretUsage: AsyncParsableCommand {
         return summaries
     }
 
-    private func output(_ report: Report, asOneTable: Bool) -> String {
+    private func output(_ report: Report, period: String, incompleteReasons: [String], asOneTable: Bool) -> String {
         switch format {
         case .json: JSONText.line(report)
-        case .csv: CSVTable.text(SecretUsageSummary.csvHeaders, report.secrets.flatMap(\.csvRows))
+        case .csv:
+            CSVTable.report(
+                SecretUsageSummary.csvHeaders, report.secrets.flatMap(\.csvRows), incompleteReasons: incompleteReasons)
         case .text where readers:
-            TextTable.text(["ACCOUNT", "SECRET", "READER", "READS", "LAST READ"], report.secrets.flatMap(\.readerRows))
+            SecretUsageSummary.table(
+                ["ACCOUNT", "SECRET", "READER", "READS", "LAST READ"], report.secrets.flatMap(\.readerRows),
+                period: period)
         case .text where asOneTable:
-            TextTable.text(["ACCOUNT", "SECRET", "READS", "READERS", "LAST READ", "BY"], report.secrets.map(\.cells))
-        case .text: report.secrets.map(\.text).joined(separator: "\n")
+            SecretUsageSummary.table(
+                ["ACCOUNT", "SECRET", "READS", "READERS", "LAST READ", "BY"], report.secrets.map(\.cells),
+                period: period)
+        case .text: report.secrets.map { $0.text(period: period) }.joined(separator: "\n")
         }
     }
 }

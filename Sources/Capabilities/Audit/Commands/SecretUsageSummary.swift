@@ -19,16 +19,23 @@ struct SecretUsageSummary: Encodable {
     /// replicated state.
     let lastRead: String?
     /// True only if the replicated state shows no recent read either: it also knows of reads whose audit records were
-    /// deleted.
+    /// deleted. False if another region may have served a read.
     let unused: Bool
     /// Sorted newest first.
     let readings: [Reading]
     let readers: [String]
     /// Readers that have not read the current version (AWSCURRENT). Empty for a parameter.
     let behind: [String]
+    /// Whether another region may have served reads that are not counted.
+    let hasRegionGap: Bool
+
+    private enum CodingKeys: CodingKey { case arn, account, name, deleted, lastRead, unused, readings, readers, behind }
 
     /// Compares times as strings, which is safe because they all have the same format.
-    init(_ secret: GetSecretUsage.Secret, _ readTotals: [GetSecretUsage.Reads], since: String) {
+    init(
+        _ secret: GetSecretUsage.Secret, _ readTotals: [GetSecretUsage.Reads], since: String, hasRegionGap: Bool = false
+    ) {
+        self.hasRegionGap = hasRegionGap
         arn = secret.arn
         account = secret.account
         name = secret.name
@@ -39,7 +46,7 @@ struct SecretUsageSummary: Encodable {
                 lastRead: $0.lastRead)
         }
         lastRead = readings.first?.lastRead ?? secret.lastReadOn
-        unused = readTotals.isEmpty && secret.lastReadOn.map { $0 < since.prefix(10) } ?? true
+        unused = !hasRegionGap && readTotals.isEmpty && secret.lastReadOn.map { $0 < since.prefix(10) } ?? true
         readers = Set(readings.map(\.reader)).sorted()
         let current = readings.filter { $0.labels.contains("AWSCURRENT") }.map(\.reader)
         behind = NameSelection(name).isForParameters ? [] : Set(readers).subtracting(current).sorted()
@@ -48,7 +55,9 @@ struct SecretUsageSummary: Encodable {
     private var displayName: String { deleted == true ? "\(name) (deleted)" : name }
 
     /// The state does not know the last read of a parameter.
-    private var lastReadText: String { lastRead ?? (NameSelection(name).isForParameters ? "unknown" : "never") }
+    private var lastReadText: String {
+        lastRead ?? (hasRegionGap || NameSelection(name).isForParameters ? "unknown" : "never")
+    }
 
     var cells: [String] {
         [
@@ -72,14 +81,20 @@ struct SecretUsageSummary: Encodable {
         return (cells.isEmpty ? [["", "", "0", ""]] : cells).map { [account, name, arn, "\(deleted == true)"] + $0 }
     }
 
-    var text: String {
+    /// Names the period at the end of the header, since scripts take every other line for a row.
+    static func table(_ headers: [String], _ rows: [[String]], period: String) -> String {
+        TextTable.text(headers, rows).replacing("\n", with: "  (\(period))\n", maxReplacements: 1)
+    }
+
+    /// - Parameter period: Completes "No read is on record".
+    func text(period: String) -> String {
         guard !readings.isEmpty else {
-            return "\(arn)\nNo read is on record in that time. Last read: \(lastReadText).\n"
+            return "\(arn)\nNo read is on record \(period). Last read: \(lastReadText).\n"
         }
         let rows = readings.map {
             [$0.reader, $0.version, $0.labels.joined(separator: ","), "\($0.reads)", $0.lastRead]
         }
-        let table = TextTable.text(["READER", "VERSION", "LABELS", "READS", "LAST READ"], rows)
+        let table = Self.table(["READER", "VERSION", "LABELS", "READS", "LAST READ"], rows, period: period)
         guard deleted != true, !NameSelection(name).isForParameters else { return "\(arn)\n\(table)" }
         let readerList = readers.map {
             "  \($0)\(behind.contains($0) ? " (has not read the current version either)" : "")\n"

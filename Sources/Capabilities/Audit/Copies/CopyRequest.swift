@@ -21,12 +21,15 @@ enum CopyRequest: Codable, Sendable {
     case catchUp(leaving: UInt64)
     /// Returns the receiver's ``ForwardedPositions``. Nodes before release 0.12.0 answer with an error.
     case forwardedPositions
+    /// Sends the question over the receiver's link to the region, and returns its ``TrailQuestion/Answer``. A node
+    /// without that link answers with an error. Since level `v0_13`.
+    case askRegion(String, TrailQuestion)
 
     var timeoutSeconds: Int64 {
         switch self {
         case .holdings, .forwardedPositions: 3
         case .batch: 5
-        case .head, .read, .catchUp: 20
+        case .head, .read, .catchUp, .askRegion: 20
         }
     }
 }

@@ -52,6 +52,7 @@ package final class TrailCopier: Sendable {
     }
 
     let clusterMember: ClusterMember
+    let regionQuestions = TrailQuestionQueue()
     let store: StateStore
     /// Nil on a node that keeps no trail itself. Such a node still holds copies.
     let trail: Trail?
@@ -241,6 +242,7 @@ package final class TrailCopier: Sendable {
                 return encoded(true)
             case .forwardedPositions:
                 return encoded(state.withLock { $0.forwarding.positions })
+            case .askRegion(let region, let question): return encoded(try await regionQuestions.ask(region, question))
             }
         } catch {
             return CopyAnswer.encode(TrailAnswer<Bool>(error: "\(error)"))

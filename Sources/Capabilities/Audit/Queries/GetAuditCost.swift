@@ -30,7 +30,13 @@ struct GetAuditCost: TrailAdminQuery {
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
         var cursor = try nextToken.map(TallyCursor.init) ?? TallyCursor(since: .min, client)
         var page = Answer()
-        if nextToken == nil { page.gaps.notes = client.notices }
+        var query = AuditQuery()
+        query.require("secretsmanager", in: .service)
+        query.require(AuditKind.read.rawValue, AuditKind.write.rawValue, in: .kind)
+        if nextToken == nil {
+            page.gaps.notes = client.notices
+            try await page.gaps.addRegions(for: RegionGapQuery(query: query, names: ["*"]), of: client, for: viewer)
+        }
         if cursor.secrets != nil {
             let secrets = try await cursor.nextSecretsPage(of: client, for: viewer) { !$0.isDeleted }
             page.secrets = Dictionary(grouping: secrets, by: \.account).flatMap { account, secrets in
@@ -39,9 +45,6 @@ struct GetAuditCost: TrailAdminQuery {
                 }
             }
         } else {
-            var query = AuditQuery()
-            query.require("secretsmanager", in: .service)
-            query.require(AuditKind.read.rawValue, AuditKind.write.rawValue, in: .kind)
             let calls = await cursor.nextTally(.calls, of: query, from: client, for: viewer, gaps: &page.gaps).calls
             page.calls = calls.map { Count(account: $0.key.account, day: $0.key.daysSince1970, count: $0.value) }
             if let viewerAccount = viewer.onlyAccount?.description {

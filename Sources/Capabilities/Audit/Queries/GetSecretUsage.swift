@@ -65,11 +65,8 @@ struct GetSecretUsage: TrailAdminQuery {
             throw CommandFailure("the number of days is 1 to \(Self.daysMax)")
         }
         let selection = ValueSelection(secret ?? "*")
-        var query = try readsQuery(selection)
-        // Each caller is one clause, so nodes of earlier releases apply the filter to their tallies too.
         let callers = try SearchAuditRecords.values(principal, principals)
-        try query.require(anyOf: callers) { try $0.require(caller: PrincipalName($1)) }
-        query.require(AuditOutcome.ok.rawValue, in: .outcome)
+        let query = try readsQuery(of: secret, by: callers)
         var cursor = try nextToken.map(TallyCursor.init) ?? firstCursor(client)
         var page = Answer(since: UTCTime(millisecondsSince1970: cursor.since).text)
         page.until = cursor.until.map { UTCTime(millisecondsSince1970: $0 + 1).text }
@@ -77,6 +74,10 @@ struct GetSecretUsage: TrailAdminQuery {
             page.gaps.notes = client.notices
             try await page.gaps.addInterruptions(
                 since: cursor.since, until: cursor.until ?? .max, of: client, for: viewer)
+            var question = RegionGapQuery(
+                query: try readsQuery(of: secret.map(RegionGapQuery.inAnyRegion), by: callers), names: [secret ?? "*"])
+            (question.query.since, question.query.until) = (cursor.since, cursor.until ?? .max)
+            try await page.gaps.addRegions(for: question, of: client, for: viewer)
             if selection.isForParameters, client.overview.countsKmsReads != true {
                 page.gaps.interruptions?.append(
                     "Until 'conclave cluster upgrade' has run, some nodes may not count the reads through KMS.")
@@ -115,9 +116,13 @@ struct GetSecretUsage: TrailAdminQuery {
         return cursor
     }
 
-    /// Selects the records of all calls that can read one of the values.
-    private func readsQuery(_ selection: ValueSelection) throws -> AuditQuery {
+    /// Selects the records of all successful calls that can read one of the values.
+    private func readsQuery(of secret: String?, by callers: [String]) throws -> AuditQuery {
+        let selection = ValueSelection(secret ?? "*")
         var query = AuditQuery()
+        // Each caller is one clause, so nodes of earlier releases apply the filter to their tallies too.
+        try query.require(anyOf: callers) { try $0.require(caller: PrincipalName($1)) }
+        query.require(AuditOutcome.ok.rawValue, in: .outcome)
         guard selection.isForParameters else {
             if let secret { try query.require(secret: secret) }
             query.require(

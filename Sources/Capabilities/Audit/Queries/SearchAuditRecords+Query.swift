@@ -12,9 +12,38 @@ internal import Telemetry
 extension SearchAuditRecords {
     /// - Parameter knownActions: A search for one of these operations opens only the files that contain it.
     func makeQuery(knownActions: [String]) throws -> AuditQuery {
+        try makeQuery(resources: Self.values(secret, secrets), knownActions: knownActions)
+    }
+
+    /// - Parameter period: The query whose times are resolved already.
+    func regionGapQuery(during period: AuditQuery, knownActions: [String], _ viewer: Viewer) throws -> RegionGapQuery {
+        let resources = try Self.values(secret, secrets)
+        // An ARN that is too long for a pattern only leaves the filter wider.
+        var query =
+            try (try? makeQuery(resources: resources.map(RegionGapQuery.inAnyRegion), knownActions: knownActions))
+            ?? makeQuery(resources: [], knownActions: knownActions)
+        if let subject {
+            // A region that has served the subject is a gap in its report, whichever records this search is for.
+            let searched = query
+            query = AuditQuery()
+            try query.require(anyOf: [nil] + subject.names.map(Optional.some)) { alternative, name in
+                guard let name else { return alternative = searched }
+                try alternative.require(secret: RegionGapQuery.inAnyRegion(name))
+            }
+        }
+        if let account = viewer.onlyAccount { query.require(account.description, in: .account) }
+        (query.since, query.until) = (period.since, period.until)
+        let accountIDs = try Self.values(account, accounts)
+        return RegionGapQuery(
+            query: query, names: subject?.names ?? (resources.isEmpty ? nil : resources),
+            accounts: subject?.accounts ?? (accountIDs.isEmpty ? nil : Set(accountIDs)),
+            includesAccountCalls: resources.isEmpty || resources.contains { $0.contains(":iam:") })
+    }
+
+    private func makeQuery(resources: [String], knownActions: [String]) throws -> AuditQuery {
         var query = AuditQuery()
         try query.require(anyOf: Self.values(principal, principals)) { try $0.require(caller: PrincipalName($1)) }
-        try query.require(anyOf: Self.values(secret, secrets)) { try $0.require(secret: $1) }
+        try query.require(anyOf: resources) { try $0.require(secret: $1) }
         try query.require(anyOf: Self.values(account, accounts)) { $0.require($1, in: .account) }
         try query.require(anyOf: Self.values(accessRequest, accessRequests)) {
             $0.require(ApprovedAccess.auditDetail($1), in: .detail)
@@ -62,7 +91,7 @@ extension SearchAuditRecords {
 
 extension AuditQuery {
     /// Limits the length of a pattern, because it is matched against every record.
-    private static let patternByteCountMax = 256
+    static let patternByteCountMax = 256
     /// A search for a read finds its batches too, since clients choose between the two by themselves.
     private static let batchActions = ["GetSecretValue": "BatchGetSecretValue", "GetParameter": "GetParameters"]
 

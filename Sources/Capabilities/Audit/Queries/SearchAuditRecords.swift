@@ -31,6 +31,22 @@ package struct SearchAuditRecords: TrailAdminQuery {
         var waiting: Bool?
     }
 
+    package struct Subject: Codable, Sendable {
+        /// Names or patterns of secrets and parameters.
+        let names: [String]
+        let accounts: Set<String>
+
+        /// Stands for all names if there are more than a filter takes.
+        package init(names: [String], accounts: Set<String>) {
+            self.names = Self.fitsFilter(names) ? names : ["*", "ssm:/*"]
+            self.accounts = accounts
+        }
+
+        static func fitsFilter(_ names: [String]) -> Bool {
+            names.count <= filterValuesMax && names.allSatisfy { $0.utf8.count <= AuditQuery.patternByteCountMax }
+        }
+    }
+
     private struct Cursor: TrailCursor {
         /// The absolute time range. The first page resolves relative times such as "2d" or "today".
         let since: Int64
@@ -79,6 +95,9 @@ package struct SearchAuditRecords: TrailAdminQuery {
     var includeInterruptions: Bool?
     /// If set, the search only counts matches, in intervals of this length that start at ``since``.
     var intervalSeconds: Int?
+    /// What the caller's report is about. It filters no record, and only decides which other regions are a gap. Nodes
+    /// before release 0.13.0 refuse it.
+    var subject: Subject?
     var nextToken: String?
 
     package init(principal: String?, secret: String?, action: String?, outcome: String?, requestId: String?) {
@@ -129,6 +148,11 @@ package struct SearchAuditRecords: TrailAdminQuery {
             page.gaps.notes += try Self.values(action, actions).compactMap { client.trailSetting?.typoHint(about: $0) }
         }
         page.gaps.add(search, for: viewer)
+        // A request is answered in one region only.
+        if nextToken == nil, query.request == nil || page.records.isEmpty {
+            let question = try regionGapQuery(during: query, knownActions: client.trailSetting?.actions ?? [], viewer)
+            try await page.gaps.addRegions(for: question, of: client, for: viewer)
+        }
         // A search for the newest records meets the start of the trail only on its last page.
         if order != .follow, search.isAtEnd || order == .oldest && nextToken == nil {
             page.gaps.add(await client.reach(), for: query)
@@ -147,6 +171,9 @@ package struct SearchAuditRecords: TrailAdminQuery {
     private func validate(limit: Int, order: Order) throws {
         guard (1...Self.limitMax).contains(limit) else {
             throw CommandFailure("the limit of a page is 1 to \(Self.limitMax)")
+        }
+        if let subject, !Subject.fitsFilter(subject.names) {
+            throw CommandFailure("the subject takes up to \(Self.filterValuesMax) short names; for more, use a pattern")
         }
         if let intervalSeconds,
             !(1...Self.intervalSecondsMax).contains(intervalSeconds) || since == nil || order == .follow

@@ -22,7 +22,8 @@ package struct TrailReader {
     /// Nil if the command uses the API instead of the admin socket.
     private let client: AuditClient?
     private let transport: QueryTransport
-    private var reportedMessages = Set<String>()
+    /// What ``reportGaps(_:)`` has printed.
+    package private(set) var reportedSentences: [String] = []
     package private(set) var isIncomplete = false
 
     package init(_ transport: QueryTransport, command: String) async throws {
@@ -42,12 +43,13 @@ package struct TrailReader {
     /// Prints a page's gaps to standard error, skipping those that were already reported.
     mutating func reportGaps(_ gaps: TrailGaps) {
         isIncomplete = isIncomplete || gaps.hasMissingRecords
-        for sentence in gaps.sentences where reportedMessages.insert(sentence).inserted {
+        for sentence in gaps.sentences where !reportedSentences.contains(sentence) {
+            reportedSentences.append(sentence)
             FileHandles.printToStandardError(sentence)
         }
     }
 
-    /// - Throws: Exit status 2 if a node's records were left out.
+    /// - Throws: Exit status 2 if records were left out.
     package func throwIfIncomplete() throws { if isIncomplete { throw AuditClient.incompleteExitCode } }
 
     /// Returns up to `count` matching records, newest first.
@@ -82,12 +84,15 @@ package struct TrailGaps: Codable, Sendable {
     var notes: [String] = []
     /// Sentences about the times in which calls were not recorded; nil if they were not checked.
     var interruptions: [String]?
+    /// The other regions whose records are not included; nil if there are none.
+    private(set) var regions: [RegionGap]?
 
-    package var hasMissingRecords: Bool { !missing.isEmpty || interruptions?.isEmpty == false }
+    package var hasMissingRecords: Bool { !missing.isEmpty || interruptions?.isEmpty == false || regions != nil }
     /// Whether a later search may find all the missing records.
     package var isRetryable: Bool { !missing.isEmpty && !missing.contains { $0.isPermanent == true } }
     package var sentences: [String] {
         notes + (interruptions ?? []) + missing.map { "Records of node \($0.node) may be missing: \($0.reason)." }
+            + (regions ?? []).map(\.sentence)
     }
 
     /// Adds what a search has left out.
@@ -105,6 +110,16 @@ package struct TrailGaps: Codable, Sendable {
                 "The audit trail reaches back to \(UTCTime(millisecondsSince1970: time).text); earlier calls may be missing."
             )
         }
+    }
+
+    /// Adds the other regions that matter to the question. A question without a period asks for what this region has,
+    /// so it gets them as notes.
+    mutating func addRegions(for question: RegionGapQuery, of client: AuditClient, for viewer: Viewer) async throws {
+        var question = question
+        question.viewerAccount = viewer.onlyAccount?.description
+        let gaps = try await client.regionGaps(for: question)
+        guard question.hasPeriod else { return notes += gaps.map(\.sentence) }
+        if !gaps.isEmpty { regions = gaps }
     }
 
     /// Adds the times in a period in which the trail was off, or could not be written.

@@ -4,7 +4,8 @@ extension TrailReader {
     /// Visits the records of the actions that took effect in a period, or may have. Each batch of
     /// ``SearchAuditRecords/filterValuesMax`` actions comes oldest first.
     package mutating func forEachRecord(
-        of actions: [String], since: String, until: String?, _ visit: (FoundRecord) -> Void
+        of actions: [String], since: String, until: String?, about subject: SearchAuditRecords.Subject?,
+        _ visit: (FoundRecord) -> Void
     ) async throws {
         for start in stride(from: 0, to: actions.count, by: SearchAuditRecords.filterValuesMax) {
             var search = SearchAuditRecords(principal: nil, secret: nil, action: nil, outcome: nil, requestId: nil)
@@ -13,6 +14,7 @@ extension TrailReader {
             search.since = since
             search.until = until
             search.includeInterruptions = start == 0 ? true : nil
+            search.subject = subject
             search.order = .oldest
             search.limit = SearchAuditRecords.limitMax
             repeat {

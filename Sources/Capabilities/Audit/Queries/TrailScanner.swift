@@ -40,7 +40,7 @@ package struct TrailScanner {
         return next
     }
 
-    private mutating func readPage(_ query: AuditQuery, from positions: Positions?, _ visit: (AuditEntry) -> Bool)
+    mutating func readPage(_ query: AuditQuery, from positions: Positions?, _ visit: (AuditEntry) -> Bool)
         async throws -> Positions?
     {
         client.trailKeys = positions?.keys.sorted() ?? client.overview.trails
@@ -68,6 +68,11 @@ package struct TrailScanner {
                 return true
             }
         } while positions != nil
+    }
+
+    /// Adds to ``gaps`` the other regions that have served matching calls on shared names, or cannot say so.
+    package mutating func addRegionGaps(for query: AuditQuery) async throws {
+        try await gaps.addRegions(for: RegionGapQuery(query: query, searchesHome: true), of: client, for: viewer)
     }
 
     package func reach() async -> TrailReach { await client.reach() }

@@ -8,7 +8,7 @@ package struct ValueSelection: Sendable {
     private static let secretSuffixLength = "-AbCdEf".count
 
     package let isForParameters: Bool
-    private let isARN: Bool
+    let isARN: Bool
     /// An ARN, a secret's name or a parameter's path, with any wildcards.
     private let text: String
 

@@ -39,7 +39,9 @@ extension AccessCommands {
             switch format {
             case .text: FileHandles.print(report.text)
             case .json: FileHandles.print(JSONText.line(report))
-            case .csv: FileHandles.print(report.csv)
+            case .csv:
+                FileHandles.printToStandardError("Changes \(report.period).")
+                FileHandles.print(report.csv)
             }
             guard report.isComplete else { throw ExitCode(2) }
         }

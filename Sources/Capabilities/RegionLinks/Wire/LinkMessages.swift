@@ -150,7 +150,7 @@ package struct Delivery {
         case digests = 3
         /// Asks which existing secrets have the names of forced replicas. Since `FeatureLevel.v0_9`.
         case nameConflicts = 4
-        /// See ``StandbyRulesChannel``. This and all later kinds but the last belong to a ``DeliveryChannel``.
+        /// See ``StandbyRulesChannel``. This and all later kinds but `checkpoint` belong to a ``DeliveryChannel``.
         case standbyRules = 5
         /// See ``ParameterChannel``.
         case parameters = 6
@@ -168,6 +168,8 @@ package struct Delivery {
         case resume = 54
         /// See ``RollbackGuard``.
         case checkpoint = 62
+        /// See ``TrailChannel``. Since `FeatureLevel.v0_13`.
+        case trail = 63
     }
 
     var session: UInt64

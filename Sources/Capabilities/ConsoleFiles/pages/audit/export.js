@@ -67,6 +67,9 @@ async function collect(search, status) {
   } while (next && lines.length <= RECORDS_MAX && status.isConnected);
 
   const isCut = lines.splice(RECORDS_MAX).length > 0;
+  // The file is passed on without this dialog, and may be renamed.
+  const notes = gaps.length ? [...new Set(gaps), "This report may be incomplete."] : [];
+  const noteLines = notes.map((text) => line(Object.keys(COLUMNS).map((_, index) => (index ? "" : text))));
   const name = `audit-${timeText(now()).replaceAll(":", "")}${isCut ? `-newest-${RECORDS_MAX}` : ""}${gaps.length ? "-incomplete" : ""}.csv`;
   const command = h("code", "conclave audit export");
   const advice = h("p", `The file has only the newest, back to ${oldest}. Narrow the search, or run `, command, ", which has no limit.");
@@ -75,7 +78,7 @@ async function collect(search, status) {
     isCut ? notice("warn", `More than ${LIMIT} match.`, advice) : size,
     hidden > 0 && h("p", `It leaves out ${count(hidden, "look-up")} by the console, as the page does.`),
     gapsNotice(gaps),
-    button(isCut ? `Download the newest ${LIMIT}` : "Download", () => download(lines, name), { tone: "primary" }),
+    button(isCut ? `Download the newest ${LIMIT}` : "Download", () => download([...lines, ...noteLines], name), { tone: "primary" }),
   ];
 }
 

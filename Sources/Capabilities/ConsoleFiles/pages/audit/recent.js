@@ -29,7 +29,7 @@ export async function recentChanges(limit, fallback) {
   let [changes, NextToken] = [[], undefined];
   // The oldest lines may belong to a rotation that continues on the next page, so this loads a few more than it shows.
   for (let pages = 0; pages < PAGES_MAX && changes.length < limit + SPARE_LINES; pages++) {
-    const page = await lookUp("ReadOnly", "false", { NextToken });
+    const page = await lookUp("ReadOnly", "false", { NextToken, IncludeRegionGaps: true });
     records.push(...page.records.filter(isChange));
     changes = foldRotations(records);
     gaps.push(...page.gaps);

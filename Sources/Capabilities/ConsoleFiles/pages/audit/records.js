@@ -31,6 +31,7 @@ export async function lookUp(AttributeKey, AttributeValue, members, hidesLookups
     hidden: page.Events.length - events.length,
     gaps: [
       ...(page.MissingNodes ?? []).map((node) => `Records of node ${node} may be missing.`),
+      ...(page.RegionGaps ?? []),
       ...(page.TrailStart ? [`The audit trail reaches back to ${new Date(page.TrailStart * 1000).toISOString().replace(".000", "")}; earlier calls may be missing.`] : []),
     ],
     next: page.NextToken,

@@ -37,7 +37,12 @@ export function searchBy(filters) {
       ...page,
       records: page.records.map((found) => recordOf(found.cloud_trail_event, found)),
       hidden: page.hidden ?? 0,
-      gaps: [...page.gaps.notes, ...(page.gaps.interruptions ?? []), ...page.gaps.missing.map(({ node, reason }) => `Records of node ${node} may be missing: ${reason}.`)],
+      gaps: [
+        ...page.gaps.notes,
+        ...(page.gaps.interruptions ?? []),
+        ...page.gaps.missing.map(({ node, reason }) => `Records of node ${node} may be missing: ${reason}.`),
+        ...(page.gaps.regions ?? []).map(({ region, reason }) => `Records of region ${region} may be missing: ${reason}. Ask there too.`),
+      ],
       next: page.next_token,
     };
   };
@@ -45,5 +50,5 @@ export function searchBy(filters) {
 
 /** Returns a search for all records of one resource, for callers who have only cloudtrail:LookupEvents. */
 export function lookUpBy(arn, hidesLookups) {
-  return (limit, NextToken) => inTurn(() => lookUp("ResourceName", arn, { MaxResults: Math.min(limit, 50), NextToken }, hidesLookups));
+  return (limit, NextToken) => inTurn(() => lookUp("ResourceName", arn, { MaxResults: Math.min(limit, 50), NextToken, IncludeRegionGaps: true }, hidesLookups));
 }

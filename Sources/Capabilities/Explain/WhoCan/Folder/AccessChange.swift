@@ -48,8 +48,11 @@ struct AccessChanges {
     private var handWrittenPolicies: Set<String> = []
     /// The managed policies that were created as a grant. An older one may have a grant's name and any content.
     private var createdPolicies: Set<String> = []
+    private var functionRoles: FunctionRoles
 
-    init(to selections: [ValueSelection], in accounts: Set<String>) {
+    /// - Parameter readers: The principals that can read the selected names now.
+    init(to selections: [ValueSelection], in accounts: Set<String>, readers: [String] = []) {
+        functionRoles = FunctionRoles(selections: selections, readers: readers)
         self.selections = selections
         self.accounts = accounts
     }
@@ -57,6 +60,7 @@ struct AccessChanges {
     /// Oldest first.
     var all: [AccessChange] {
         changes.compactMap { change, isOfGrant in
+            guard !functionRoles.concernsOnlyOtherNames(change) else { return nil }
             let isAttachment = ["Attach", "Detach"].contains(where: change.action.hasPrefix)
             guard let name = change.policyName, let grant = policyGrants[name], !handWrittenPolicies.contains(name),
                 isAttachment ? createdPolicies.contains(name) : isOfGrant,
@@ -102,10 +106,11 @@ struct AccessChanges {
             isRelevant = record.action != "CreatePolicy"
         }
         if record.outcome != AuditOutcome.ok.rawValue { change.details.append("the call may have failed") }
-        if isRelevant { append(change) }
+        if isRelevant { append(change, parameters) }
     }
 
-    private mutating func append(_ change: AccessChange) {
+    private mutating func append(_ change: AccessChange, _ parameters: JSONValue = .null) {
+        functionRoles.add(change, parameters)
         changes.append((change, givenPolicies.contains([change.account, change.principal, change.policyName])))
     }
 
@@ -205,7 +210,8 @@ struct AccessChanges {
             if change.action == "CreatePolicy" { createdPolicies.insert(name) }
         } else {
             handWrittenPolicies.insert(name)
-            change.details.append("a hand-written policy")
+            change.details.append(
+                FunctionRoles.isFunctionPolicy(parameters) ? "for a rotation function" : "a hand-written policy")
         }
     }
 }

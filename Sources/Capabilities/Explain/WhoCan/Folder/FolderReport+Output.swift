@@ -4,6 +4,8 @@ internal import CommandLine
 extension FolderReport {
     private static let namesShownMax = 3
 
+    var period: String { PeriodOptions.text(since: since, until: until) }
+
     var text: String {
         let readerRows = readers.map {
             [
@@ -19,7 +21,6 @@ extension FolderReport {
         let changeRows = changes.map {
             [$0.time, $0.action, $0.principal ?? "-", $0.summary.isEmpty ? "-" : $0.summary, $0.by]
         }
-        let period = "since \(since)" + (until.map { ", before \($0)" } ?? "")
         var parts = [
             "Who can read now:\n" + TextTable.text(["PRINCIPAL", "TYPE", "READ", "SECRETS", "WHY"], readerRows)
                 + notes.map { LineWrapping.wrap($0.asOneLine) + "\n" }.joined()
@@ -34,6 +35,8 @@ extension FolderReport {
                 "Changes \(period):\n" + TextTable.text(["TIME", "ACTION", "PRINCIPAL", "WHAT", "BY"], changeRows))
         } else if isComplete {
             parts.append("No change of a grant is on record \(period).\n")
+        } else {
+            parts.append("Changes \(period) are unknown, since this report may be incomplete.\n")
         }
         return parts.joined(separator: "\n")
     }
@@ -70,10 +73,9 @@ extension FolderReport {
                     "details": change.detailsText,
                 ]))
         }
-        rows += notes.map { row(["row": "note", "details": $0]) }
-        // The file is passed on without the exit status and the standard error.
-        if !isComplete { rows.append(row(["row": "note", "details": "This report may be incomplete."])) }
-        return CSVTable.text(headers, rows)
+        func noteRow(_ text: String) -> [String] { row(["row": "note", "details": text]) }
+        return CSVTable.report(
+            headers, rows + notes.map(noteRow), incompleteReasons: incompleteReasons, noteRow: noteRow)
     }
 
     private func summary(of arns: [String]) -> String {

@@ -39,6 +39,13 @@ struct FolderReport: Encodable {
     private(set) var changes: [AccessChange] = []
     private(set) var notes: [String] = []
     private(set) var isComplete = true
+    /// Why the report may be incomplete, as sentences.
+    private(set) var incompleteReasons: [String] = []
+    private var findsRegionGaps = false
+
+    private enum CodingKeys: CodingKey {
+        case since, until, resources, readers, teams, peopleWithUnknownTeams, changes, notes, isComplete
+    }
 
     /// Prints why the report is incomplete, if it is, to standard error.
     init(of patterns: [String], since: String, until: String?, _ transport: QueryTransport) async throws {
@@ -51,16 +58,25 @@ struct FolderReport: Encodable {
         let callerIDPrefix = try await addReaders(of: patterns, transport)
         do {
             var trail = try await TrailReader(transport, command: "who-can")
+            let accounts = Set(resources.compactMap { ARN($0)?.account })
+            let subject = findsRegionGaps ? SearchAuditRecords.Subject(names: patterns, accounts: accounts) : nil
             var found = AccessChanges(
-                to: patterns.map(ValueSelection.init), in: Set(resources.compactMap { ARN($0)?.account }))
-            try await trail.forEachRecord(of: AccessChanges.actions, since: self.since, until: self.until) {
+                to: patterns.map(ValueSelection.init), in: accounts, readers: readers.map(\.reader.principal))
+            try await trail.forEachRecord(
+                of: AccessChanges.actions, since: self.since, until: self.until, about: subject
+            ) {
                 found.add($0)
             }
             changes = found.all
             if let callerIDPrefix {
-                try await addPeople(TeamMembers(callerIDPrefix: callerIDPrefix), &trail, transport)
+                // The sign-ins reach up to now, and a read after the period is no gap in it.
+                let subject = findsRegionGaps ? SearchAuditRecords.Subject(names: [], accounts: accounts) : nil
+                try await addPeople(TeamMembers(callerIDPrefix: callerIDPrefix), about: subject, &trail, transport)
             }
-            if trail.isIncomplete { isComplete = false }
+            if trail.isIncomplete {
+                isComplete = false
+                incompleteReasons += trail.reportedSentences
+            }
         } catch let failure as ClientFailure where failure.code == "AccessDeniedException" {
             reportMissing(
                 "People and changes may be missing: they need conclave:SearchAuditRecords and "
@@ -70,6 +86,7 @@ struct FolderReport: Encodable {
 
     private mutating func reportMissing(_ sentence: String) {
         isComplete = false
+        incompleteReasons.append(sentence)
         FileHandles.printToStandardError(sentence)
     }
 
@@ -93,7 +110,8 @@ struct FolderReport: Encodable {
                 }
                 notes += page.notes
                 missing.formUnion(folder.missing)
-                if let home = folder.homeRegion, !folder.resources.isEmpty {
+                findsRegionGaps = folder.findsRegionGaps == true
+                if !findsRegionGaps, let home = folder.homeRegion, !folder.resources.isEmpty {
                     missing.insert("Changes and people may be missing: grants are changed in \(home). Ask there too.")
                 }
                 callerIDPrefix = folder.callerIdPrefix ?? callerIDPrefix
@@ -117,13 +135,16 @@ struct FolderReport: Encodable {
     }
 
     /// Reads the sign-ins up to now, also for a period that has ended, since the readers are those of now.
-    private mutating func addPeople(_ members: TeamMembers, _ trail: inout TrailReader, _ transport: QueryTransport)
+    private mutating func addPeople(
+        _ members: TeamMembers, about subject: SearchAuditRecords.Subject?, _ trail: inout TrailReader,
+        _ transport: QueryTransport
+    )
         async throws
     {
         let names = Set(readers.flatMap { $0.reader.type == .team ? [$0.reader.principal] : $0.reader.teams ?? [] })
         guard !names.isEmpty else { return }
         var members = members
-        try await trail.forEachRecord(of: ["SignIn"], since: since, until: nil) { members.add($0) }
+        try await trail.forEachRecord(of: ["SignIn"], since: since, until: nil, about: subject) { members.add($0) }
         var query = ListSignInSessions()
         repeat {
             let page = try await transport.send(query)

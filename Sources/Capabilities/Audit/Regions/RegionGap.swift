@@ -1,0 +1,114 @@
+internal import AuditRecords
+package import AuditTrail
+internal import CommandLine
+internal import Encodings
+
+/// Another region whose trail has, or may have, records that belong in an answer.
+struct RegionGap: Codable, Equatable, Sendable {
+    enum Cause {
+        case home
+        case formerHome(until: Int64)
+        case served, unreachable, earlierRelease, incompleteTrail, slowSearch
+        case removed(at: Int64)
+    }
+
+    let region: String
+    let reason: String
+
+    init(_ region: String, _ cause: Cause) {
+        self.region = region
+        reason =
+            switch cause {
+            case .home: "it is the home of these names or accounts"
+            case .formerHome(let time):
+                "it was the home of these names or accounts until \(UTCTime(millisecondsSince1970: time).text)"
+            case .served: "it has served such calls"
+            case .unreachable: "it does not answer"
+            case .earlierRelease: "it cannot say what it has served until it is upgraded"
+            case .incompleteTrail: "its own audit trail is incomplete"
+            case .slowSearch: "the search of its audit trail takes too long"
+            case .removed(let time): "it was paired until \(UTCTime(millisecondsSince1970: time).text)"
+            }
+    }
+
+    var sentence: String { "Records of region \(region) may be missing: \(reason). Ask there too." }
+}
+
+/// What a reader of the trail wants to know, in the terms that decide which other regions matter to it.
+struct RegionGapQuery: Codable, Sendable {
+    /// The reader's filter and period. It must not depend on the region in an ARN; see ``inAnyRegion(_:)``.
+    var query: AuditQuery
+    /// The secrets and parameters in question, as ``ValueSelection`` takes them; nil for all.
+    var names: [String]?
+    /// The accounts in question; nil for all.
+    var accounts: Set<String>?
+    /// Set if the reader sees only this account.
+    var viewerAccount: String?
+    /// Whether sign-ins and changes of rights are in question too.
+    var includesAccountCalls = false
+    /// If true, a home is a gap only if its trail has matching records, or cannot be searched.
+    var searchesHome = false
+
+    var hasPeriod: Bool { query.since != .min || query.until != .max }
+
+    func includes(account: String?) -> Bool {
+        guard let account else { return true }
+        return viewerAccount ?? account == account && accounts?.contains(account) != false
+    }
+
+    func filter(_ shared: Set<RegionSharing.Names>) -> Set<RegionSharing.Names> {
+        // Keys, functions and other resources belong to one region.
+        let selections = names?.filter { ARN($0).map { ["secretsmanager", "ssm", "*"].contains($0.service) } ?? true }
+            .map(ValueSelection.init)
+        return shared.filter { includes(account: $0.account) && selections?.contains(where: $0.overlaps) != false }
+    }
+
+    /// Rewrites a filter on resources so that it also selects the replicas in other regions.
+    static func inAnyRegion(_ text: String) -> String {
+        var fields = ARN.fields(ofPattern: NameSelection(text).name)
+        // The filter for a secret's exact ARN ignores the region already.
+        guard fields.count > 5, fields[2] != "secretsmanager" || TextPattern.hasWildcard(text) else { return text }
+        fields[3] = "*"
+        return fields.joined(separator: ":")
+    }
+}
+
+extension AuditQuery {
+    /// Restricts the query to the failover calls that this cluster has answered for `region` (regions.md R31).
+    package mutating func require(failoverCallFor region: String) { require("failoverRegion=\(region)", in: .detail) }
+
+    /// Restricts the query to what another region does in place of `region`: failover calls, calls on `names`, and
+    /// sign-ins and changes of rights in `accounts`. Replication and other system events do not count.
+    mutating func require(callFor region: String, on names: Set<RegionSharing.Names>, orIn accounts: [String])
+        throws
+    {
+        enum Alternative {
+            case failoverCall, signInOrGrant, identityChange
+            case call(on: RegionSharing.Names)
+        }
+        var alternatives = [.failoverCall] + names.widenedForFilter().map(Alternative.call)
+        if !accounts.isEmpty { alternatives += [.signInOrGrant, .identityChange] }
+        require(AuditKind.read.rawValue, AuditKind.write.rawValue, in: .kind)
+        try require(anyOf: alternatives) { query, alternative in
+            switch alternative {
+            case .failoverCall: query.require(failoverCallFor: region)
+            case .call(let names):
+                try query.require(secret: names.text + (names.isPrefix ? "*" : ""))
+                if let account = names.account { query.require(account, in: .account) }
+            case .signInOrGrant:
+                query.require("SignIn", "PutAccessGrant", "DeleteAccessGrant", "ApplyAccessGrant", in: .action)
+                query.require(effectIn: accounts)
+            case .identityChange:
+                query.require("iam", in: .service)
+                query.require(AuditKind.write.rawValue, in: .kind)
+                query.require(effectIn: accounts)
+            }
+        }
+    }
+
+    private mutating func require(effectIn accounts: [String]) {
+        require(AuditOutcome.ok.rawValue, AuditOutcome.unknown.rawValue, in: .outcome)
+        // A longer list would cost more than it saves, and leaving it out only widens the filter.
+        if accounts.count <= 100 { require(anyOf: accounts) { $0.require($1, in: .account) } }
+    }
+}

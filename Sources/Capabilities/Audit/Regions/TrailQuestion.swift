@@ -1,0 +1,28 @@
+internal import AuditTrail
+
+/// Asks a paired region whether its trail has a record that matches. The answer contains no record. Sent as JSON, so
+/// members may only be added. Since ``FeatureLevel/v0_13``.
+struct TrailQuestion: Codable, Sendable {
+    enum Finding: String, Codable, Sendable {
+        case record
+        /// The trail is whole in the period, and nothing in it matches.
+        case noRecord
+        case incompleteTrail
+        case timedOut
+    }
+
+    struct Answer: Codable, Sendable {
+        let finding: Finding
+        /// When the answering region last took over from the asking one, in milliseconds since 1970.
+        var promotedAt: Int64?
+    }
+
+    /// Limits the search in the answering region.
+    static let searchTimeout = Swift.Duration.seconds(15)
+
+    /// The question is repeated under the same ID until its search has ended.
+    var id = UInt64.random(in: .min ... .max)
+    let query: AuditQuery
+    /// If set, a record matches only by the fields that this account may see.
+    let viewerAccount: String?
+}
