@@ -132,6 +132,8 @@ package struct RunCommand: AsyncParsableCommand {
             try options.read("refresh-seconds", SettingParser.seconds(in: 1...86_400)) ?? 60)
         let source = try identity.settingsSource()
         let client = try APIClient(source, followsDNS: true)
+        // Process 1 would lose a SIGTERM that arrives while the connection's variables are checked.
+        let earlySignals = getpid() == 1 ? try CaughtSignals() : nil
         let connection = await ConnectionVariables(
             client.settings, source: source, handling: handling, keepsCredentials: keepCredentials)
         if let warning = connection.unansweredWarning { logger.warning("\(warning)") }
@@ -147,7 +149,9 @@ package struct RunCommand: AsyncParsableCommand {
         // As process 1, most programs would ignore SIGTERM and not reap orphans. This process would do the same while
         // it fetches, so the supervisor starts before the fetch.
         let supervisor =
-            restart || mask || getpid() == 1 ? try Supervisor(program, settings: settings, logger: logger) : nil
+            restart || mask || getpid() == 1
+            ? Supervisor(program, signals: try earlySignals ?? CaughtSignals(), settings: settings, logger: logger)
+            : nil
         let variables = try await fetcher.fetch(replacing: nil)
         for warning in variables.warnings { logger.warning("\(warning)") }
         if !variables.layeredNames.isEmpty {

@@ -22,8 +22,7 @@ final class Supervisor: Sendable {
     private let desiredVariables = Mutex<SecretVariables?>(nil)
 
     /// Takes over signal handling. The program starts at the first call of ``setVariables(_:)``.
-    init(_ program: UserProgram, settings: Settings, logger: Logger) throws(CommandFailure) {
-        let signals = try CaughtSignals()
+    init(_ program: UserProgram, signals: CaughtSignals, settings: Settings, logger: Logger) {
         linux_adopt_orphans()
         // Use one thread for the whole lifetime, since the program is killed when the thread that started it exits.
         _ = WorkerThread("supervisor") { [self] in
