@@ -31,7 +31,7 @@ from support.standby_rotation import resume
 from support.switch_over import switch_over
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("replicas", "signin", "accessrequests", "exposure"), LONG]
+pytestmark = pytest.mark.about("replicas", "signin", "accessrequests", "exposure")
 
 SECONDS = 120
 ENDED = "UnrecognizedClientException"
@@ -108,24 +108,8 @@ def test_a_rejoin_ends_sessions_and_requests(tmp_path, provider):
         advice = "If a region is down, do so before clients return to it. After a promotion, rejoin it first."
         assert advice in offboard(away, reader.email, place="node").stderr
         assert advice in conclave("sign-in", "end", reader.email, "--data-dir", away.data).stdout
-        new = away.client().create_secret(Name=f"{scene.folder}/new", SecretString="after")["Name"]
-        away.client().put_secret_value(SecretId=scene.db, SecretString="after")
 
         bring_back(regions)
-
-        def is_held_back():
-            (replica,) = away.client().describe_secret(SecretId=new)["ReplicationStatus"]
-            return replica["Status"] == "Failed"
-
-        wait_for(is_held_back, SECONDS, "the former primary to refuse the new secret", every=0.3)
-        stale = stale_client(home, **reader.login.credentials)
-        assert stale.get_secret_value(SecretId=scene.db)["SecretString"] != "after"
-        assert outcome(stale.get_secret_value, SecretId=new) == "ResourceNotFoundException"
-        assert {reader.read(scene.db), reader.read(new)} == {"ServiceUnavailableException"}
-        assert conclave("sign-in", "end", scene.approver.email, "--data-dir", home.data).returncode == 0
-        with pytest.raises(Refused):
-            scene.approver.login.renew()
-
         assert f"{ENDING} will end." in regions.region_command(home, "rejoin", AWAY, "--dry-run")
         assert regions.region_json(home, "rejoin", AWAY, "--dry-run")["ends_sessions"]
         assert stored_request(home, approved)["State"] == "approved" and reader.login.renew()
@@ -144,24 +128,58 @@ def test_a_rejoin_ends_sessions_and_requests(tmp_path, provider):
             assert (request["State"], request["EndedBy"]) == ("ended", "a rejoin")
         assert scene.api in offboard(home, reader.email, place="node").stdout
 
-        # Neither a repeated rejoin nor a switch-over ends what has begun since.
+
+@LONG
+def test_an_old_session_reads_nothing_new_before_the_rejoin(tmp_path, provider):
+    with standby_with_people(tmp_path, provider) as regions:
+        home, away = regions.home, regions.away
+        folder = new_folder(home, "old")
+        old, new = f"{folder}/old", f"{folder}/new"
+        put_grant(home, Team="readers", Pattern=f"{folder}/*")
+        reader = Person(home, provider, "readers")
+        fail_over(regions)
+        away.client().put_secret_value(SecretId=old, SecretString="after")
+        away.client().create_secret(Name=new, SecretString="after")
+
+        bring_back(regions)
+        wait_for(lambda: findings_with_code(away, "standby-replica-failed"), SECONDS, "a refused delivery", every=0.3)
+        stale = stale_client(home, **reader.login.credentials)
+        assert stale.get_secret_value(SecretId=old)["SecretString"] != "after"
+        assert outcome(stale.get_secret_value, SecretId=new) == "ResourceNotFoundException"
+        assert {reader.read(old), reader.read(new)} == {"ServiceUnavailableException"}
+
+        assert conclave("sign-in", "end", reader.email, "--data-dir", home.data).returncode == 0
+        assert outcome(stale.get_secret_value, SecretId=old) == ENDED
+        with pytest.raises(Refused):
+            reader.login.renew()
+
+
+@LONG
+def test_a_switch_over_and_a_repeated_rejoin_end_nothing(tmp_path, provider):
+    with standby_with_people(tmp_path, provider) as regions:
+        home = regions.home
+        scene = OnRequest(home, provider)
+        fail_over(regions)
+        bring_back(regions)
+        rejoin(regions)
         for person in (scene.person, scene.approver):
             person.sign_in()
         scene.approved()
+
         assert ENDING not in rejoin(regions)
         switch_back(regions)
-        assert scene.person.sm.get_secret_value(SecretId=scene.db)["SecretString"] == "after"
-        scene.person.login.renew()
-        assert reader.read(scene.db) == ENDED
+        assert switch_over(home, regions.away).returncode == 0
+        assert scene.person.read(scene.db) == "ok" and scene.person.login.renew()
 
 
+@LONG
 def test_a_personal_login_ends_although_its_region_is_lost(tmp_path, provider):
     with standby_with_people(tmp_path, provider) as regions, prepared_database(PostgreSQL) as database:
         home, away = regions.home, regions.away
 
-        def runner(node, **options):
+        def runner(node):
             trust = ("--trust-file", database.authority.file)
-            return running_runner(node, node.directory / new_name(), *trust, uses_test_python=False, **options)
+            return running_runner(node, node.directory / new_name(), *trust, uses_test_python=False)
 
         folder = new_folder(home, "shared")
         own, shared = f"{folder}/person", f"{folder}/shared"
@@ -179,7 +197,7 @@ def test_a_personal_login_ends_although_its_region_is_lost(tmp_path, provider):
 
         with Session(database, read_login(leaver.sm, own)) as session:
             fail_over(regions)
-            with runner(away, home=home):
+            with runner(away):
                 resume(away)
                 done = offboard(away, leaver.email, "--rotate", place="node")
                 assert f"Repeat this command in: {HOME}" in done.stdout, done
@@ -192,7 +210,8 @@ def test_a_personal_login_ends_although_its_region_is_lost(tmp_path, provider):
                     lambda: findings_with_code(home, "value-not-rotated", known["ARN"]), SECONDS, "a finding", every=0.5
                 )
                 assert f"it is a replica of {AWAY}" in finding["text"]
-                assert command(away, "secret", "rotate", shared).returncode == 0
+                for name in (shared, own):
+                    assert command(away, "secret", "rotate", name).returncode == 0
                 wait_for(lambda: not findings_with_code(home, "value-not-rotated"), SECONDS, "no finding", every=0.5)
 
         switch_back(regions)
@@ -201,6 +220,7 @@ def test_a_personal_login_ends_although_its_region_is_lost(tmp_path, provider):
             leaver.login.renew()
 
 
+@LONG
 def test_the_plan_warns_while_an_upgrade_is_unfinished(tmp_path, provider):
     with standby_with_people(tmp_path, provider, home_binary=previous_executable("--last")) as regions:
         home = regions.home
