@@ -6,7 +6,6 @@ import socket
 import struct
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 
 import pytest
 
@@ -22,7 +21,7 @@ from support.databases import (
     servers,
 )
 from support.marks import LONG
-from support.personal_logins import Session, prepared_database
+from support.personal_logins import Session, is_refused, prepared_database, streaming_replica
 from support.personal_steps import PersonalLogin, advised_statements
 from support.session_activities import (
     ACTIVITIES,
@@ -147,22 +146,13 @@ def test_login_that_stalls_is_reported_until_it_is_gone(database: Database) -> N
     assert person.rotate().remaining_sessions is None
 
 
-@contextmanager
-def streaming_replica(primary: PostgreSQL) -> Iterator[Database]:
-    class Replica(type(primary)):
-        _own_database = "shop"
-
-        def set_up(self) -> None:
-            source = ("--host", primary.folder, "--port", primary.port, "--username=postgres")
-            options = ("--checkpoint=fast", "--no-sync", "--write-recovery-conf", "--pgdata", self.data)
-            self.initialise(self.program("pg_basebackup"), *source, *options)
-
-    with (primary.folder / "hba.conf").open("a") as rules:
-        rules.write("local replication all trust\n")
-    primary.sql("SELECT pg_reload_conf()")
-    with running_database(Replica) as replica:
-        wait_for(lambda: primary.sql("SELECT 1 FROM pg_stat_replication"), SECONDS, "the replica")
-        yield replica
+@only(PostgreSQL, PostgreSQL18)
+def test_login_that_begins_under_the_lock_finds_no_old_password(database: Database) -> None:
+    person = PersonalLogin(database).rotate()
+    assert "is locked" in person.invoke("revoke")
+    # Stands for the end of setSecret, which such a login can outlast.
+    database.sql(f"ALTER ROLE {person.user} LOGIN")
+    assert is_refused(database, person.login)
 
 
 @only(PostgreSQL, PostgreSQL18)

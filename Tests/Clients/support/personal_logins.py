@@ -8,10 +8,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any
 
-from support.databases import ERRORS, Database, Login, running_database
+from support.databases import ERRORS, START_SECONDS, Database, Login, PostgreSQL, running_database
 from support.functions import command
 from support.manual import blocks
 from support.node import Node, new_name, new_value
+from support.waiting import wait_for
 
 GUIDE = "docs/use/personal-logins.md"
 
@@ -35,6 +36,26 @@ def prepared_database(server: type[Database]) -> Iterator[Database]:
     with running_database(server) as database:
         prepare(database)
         yield database
+
+
+@contextmanager
+def streaming_replica(primary: PostgreSQL) -> Iterator[Database]:
+    """Runs a standby of `primary`, which takes logins."""
+
+    class Replica(type(primary)):
+        _own_database = "shop"
+
+        def set_up(self) -> None:
+            source = ("--host", primary.folder, "--port", primary.port, "--username=postgres")
+            options = ("--checkpoint=fast", "--no-sync", "--write-recovery-conf", "--pgdata", self.data)
+            self.initialise(self.program("pg_basebackup"), *source, *options)
+
+    with (primary.folder / "hba.conf").open("a") as rules:
+        rules.write("local replication all trust\n")
+    primary.sql("SELECT pg_reload_conf()")
+    with running_database(Replica) as replica:
+        wait_for(lambda: primary.sql("SELECT 1 FROM pg_stat_replication"), START_SECONDS, "the replica")
+        yield replica
 
 
 def new_user_name(ending: str = "") -> str:

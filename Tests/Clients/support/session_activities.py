@@ -5,6 +5,7 @@ all.
 from __future__ import annotations
 
 import threading
+import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from typing import NamedTuple
@@ -16,6 +17,8 @@ from support.waiting import wait_for
 
 SESSION_SERVERS = SERVERS + servers(MariaDBWithoutPerformanceSchema)
 SECONDS = 60
+# Keeps several sessions that change their passwords from taking the whole processor.
+PASSWORD_PACE_SECONDS = 0.02
 
 
 class Activity(NamedTuple):
@@ -98,6 +101,10 @@ def hides_logins(database: Database) -> bool:
     return isinstance(database, MariaDBWithoutPerformanceSchema)
 
 
+def says_sessions_may_remain(report: str) -> bool:
+    return "open sessions may remain" in " ".join(report.lower().split())
+
+
 class BusySessions:
     """One session of a login for each activity. Leaving the context ends those that are left."""
 
@@ -133,7 +140,7 @@ class BusySessions:
 
     def assert_ended(self, report: str) -> None:
         """Asserts that no password of the person works, and that `report` tells the truth about their sessions."""
-        may_remain = "open sessions may remain" in " ".join(report.lower().split())
+        may_remain = says_sessions_may_remain(report)
         assert may_remain == hides_logins(self.database), report
         assert self.remaining() == (STORED_CODE if may_remain else set())
         assert is_refused(self.database, self.login) and is_refused(self.database, self.own_login)
@@ -156,6 +163,7 @@ class BusySessions:
                     session.run(activity.long_statement.format_map(self.dialect.placeholders))
                 while activity is PASSWORD_CHANGES:
                     session.change_password(self.own_login["password"])
+                    time.sleep(PASSWORD_PACE_SECONDS)
 
         self._threads.append(threading.Thread(target=work, daemon=True))
         self._threads[-1].start()

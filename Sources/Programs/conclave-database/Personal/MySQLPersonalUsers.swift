@@ -118,8 +118,8 @@ struct MySQLPersonalUsers: PersonalUsers {
         try connection.run("\(timeout)ALTER USER \(quoted(user)) ACCOUNT LOCK")
     }
 
-    /// Whoever may change another user's password may also lock that user.
-    func discardPassword(of user: User) {}
+    /// It would add nothing: it takes the same right as a lock, and a login reads the lock together with the password.
+    func discardPassword(of user: User) -> Bool { false }
 
     func terminateSessions(of user: User) throws(Failure) -> SessionSurvey {
         let survey = try MySQLSessionList(connection).terminateSessions(of: user.name, at: user.hostPattern)

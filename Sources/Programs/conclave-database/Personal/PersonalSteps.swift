@@ -92,7 +92,13 @@ struct PersonalSteps<Users: PersonalUsers> {
                 revokeAccessWithoutLock(of: user)
                 throw error
             }
-            do throws(Failure) { unidentified.formUnion(try endSessions(of: user)) } catch {
+            do throws(Failure) {
+                var connections = try endSessions(of: user)
+                // PostgreSQL reads the password when a login begins, and the lock only when it ends. So the lock alone
+                // would let a login pass that ends after this step.
+                if try users.discardPassword(of: user) { connections = try endSessions(of: user) }
+                unidentified.formUnion(connections)
+            } catch {
                 throw Self.failure(error, afterLocking: user)
             }
         }
@@ -101,10 +107,10 @@ struct PersonalSteps<Users: PersonalUsers> {
 
     /// Ends as much as the administrator's rights allow. The step fails anyway, so errors add nothing.
     private func revokeAccessWithoutLock(of user: Users.User) {
-        try? users.discardPassword(of: user)
+        _ = try? users.discardPassword(of: user)
         _ = try? endSessions(of: user)
         // A session may have set a password just before it ended.
-        try? users.discardPassword(of: user)
+        _ = try? users.discardPassword(of: user)
     }
 
     /// A session blocks the lock while it has an uncommitted change of its own password, or reads the table of accounts.

@@ -34,8 +34,8 @@ protocol PersonalUsers {
     /// Makes the server refuse the user's logins.
     func lock(_ user: User) throws(Failure)
 
-    /// Makes the user's password useless, if the administrator can do that without the right to lock the user.
-    func discardPassword(of user: User) throws(Failure)
+    /// Removes the user's password, even without the right to lock the user. Returns false if the engine cannot.
+    func discardPassword(of user: User) throws(Failure) -> Bool
 
     /// Tells the sessions that the user has opened to end, whatever code they run, and no other session.
     func terminateSessions(of user: User) throws(Failure) -> SessionSurvey

@@ -101,11 +101,12 @@ struct PostgreSQLPersonalUsers: PersonalUsers {
     }
 
     /// Every role may change its own password, so a member needs no further right for this.
-    func discardPassword(of user: User) throws(Failure) {
+    func discardPassword(of user: User) throws(Failure) -> Bool {
         try transaction { () throws(Failure) in
             try actAs(user.name)
             try connection.run("SET LOCAL lock_timeout = '1s'; ALTER ROLE \(user.name.asIdentifier) PASSWORD NULL")
         }
+        return true
     }
 
     /// `usename` is the login, whichever role the session has taken since.
