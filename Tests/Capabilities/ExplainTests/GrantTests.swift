@@ -32,7 +32,7 @@ struct GrantTests {
             "arn:aws:iam::1:root",
         ]
         let found = names.map { name in
-            AllowStatement.allowingReads(
+            AllowStatement.all(
                 in: #"{"Statement":{"Effect":"Allow","Action":"*","Principal":{"AWS":"\#(name)"}}}"#
             ).first?.namesPrincipal(names[1])
         }

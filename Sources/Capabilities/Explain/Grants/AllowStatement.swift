@@ -15,9 +15,20 @@ struct AllowStatement {
             .filter { $0.json["Effect"]?.text == "Allow" }
     }
 
-    /// The statements that allow GetSecretValue.
-    static func allowingReads(in document: String) -> [AllowStatement] {
-        all(in: document).filter { $0.allows("secretsmanager:GetSecretValue") }
+    /// Whether the statement may allow reading some of a grant's secrets or parameters.
+    func mayAllowReading(_ grant: SecretGrant) -> Bool {
+        guard grant.pattern.isForParameters else {
+            return allows("secretsmanager:GetSecretValue") && covers(grant.resourceARN)
+        }
+        let allowsPaths = allows("ssm:GetParametersByPath")
+        if covers(grant.resourceARN) {
+            return allowsPaths
+                || ["ssm:GetParameter", "ssm:GetParameters", "ssm:GetParameterHistory"].contains(where: allows)
+        }
+        // The right to a path returns everything below it.
+        let arn = grant.resourceARN
+        let folders = arn.indices.filter { arn[$0] == "/" }.flatMap { [String(arn[..<$0]), String(arn[...$0])] }
+        return allowsPaths && folders.contains(where: covers)
     }
 
     /// The actions and resources, such as `ssm:GetParameter on *`.

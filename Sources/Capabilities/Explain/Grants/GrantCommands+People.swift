@@ -51,15 +51,19 @@ extension AccessCommands.Revoke {
     private struct Result: Encodable {
         let changed: Bool
         let remaining: [GrantRow]
+        /// Nil if it was not checked.
+        let otherAccess: [String]?
     }
 
     func revokeFromPeople() async throws {
         let pattern = try target.pattern()
-        let answer = try await options.client(retryPolicy: .conflicts).callAccessAPI(DeleteAccessGrant.name) {
-            target.writeGrant(on: pattern, to: &$0)
-        }
+        let client = try options.client(retryPolicy: .conflicts)
+        let answer = try await client.callAccessAPI(DeleteAccessGrant.name) { target.writeGrant(on: pattern, to: &$0) }
+        let other = await OtherAccess(
+            kind: target.team.isEmpty ? "person" : "team", name: (target.team + target.person)[0], asking: client)
         let result = Result(
-            changed: answer.isTrue("Changed"), remaining: answer.list("Remaining").map(GrantRow.init))
+            changed: answer.isTrue("Changed"), remaining: answer.list("Remaining").map(GrantRow.init),
+            otherAccess: other.sources)
         var lines = result.changed ? ["Removed the grant."] : []
         if !result.remaining.isEmpty { lines += ["These remain:"] + result.remaining.map { "  " + $0.sentence } }
         if !target.person.isEmpty {
@@ -67,6 +71,7 @@ extension AccessCommands.Revoke {
         }
         options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
         for removed in answer.list("Removed") { GrantRow(removed).warnOfConsequences() }
+        if result.changed { other.printNote() }
         guard result.changed else {
             throw CommandFailure(
                 "there is no such grant, so nothing was changed; 'conclave access list' shows the grants")
@@ -231,7 +236,8 @@ struct GrantRow: Encodable {
             let text =
                 if let new {
                     new.expiresAt == nil
-                        ? "'conclave apply' restores the old terms until you change the file '\(name)'."
+                        ? "the file '\(name)' has the old terms; change it too. Applying it undoes laxer terms, and fails "
+                            + "on stricter ones. During an upgrade from 0.12.0, it undoes those too."
                         : "the file '\(name)' cannot restore its permanent grant; for that, grant it without --for."
                 } else {
                     GrantRevocation.warning(aboutFile: name)

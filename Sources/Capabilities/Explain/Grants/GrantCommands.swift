@@ -53,7 +53,8 @@ extension AccessCommands {
         static let configuration = CommandConfiguration(
             commandName: "revoke", abstract: "Remove what 'conclave access grant' added with the same options.",
             discussion: """
-                It then lists the other statements that may still allow reading any of these secrets.
+                It then lists the other statements that may still allow reading any of these secrets, and whatever \
+                else gives the grantee access, also to keys.
 
                 Example:
                   conclave access revoke --team payments --read 'prod/payments/*'
@@ -80,10 +81,13 @@ extension AccessCommands {
             let changed = try await grantee.remove(grant)
             if changed { row?.warnOfConsequences() }
             // A role without grants may be left from an interrupted call, and would keep its pinned ID.
-            if let repository, await deleteIfUnused(repository) {
+            var keptReason: String?
+            if let repository { keptReason = await deleteIfUnused(repository) }
+            if let repository, keptReason == nil {
                 return options.printResult(
                     Change(
-                        principal: arn, policyName: grant.policyName, changed: true, stillAllowedBy: [], unchecked: []),
+                        principal: arn, policyName: grant.policyName, changed: true, stillAllowedBy: [], unchecked: [],
+                        otherAccess: [], roleDeleted: true),
                     "\(repository.trust.label) has no grant left. Deleted its role, which ends its sessions.\n")
             }
             let remaining = await RemainingAccess(of: grantee, arn: arn, after: grant)
@@ -96,11 +100,16 @@ extension AccessCommands {
                 lines.append("No other statement allows \(grantee.displayName) to read \(grant.pattern.text)")
             }
             lines += remaining.unchecked.map { "Not checked: " + $0 }
+            if let keptReason { lines.append("The role stays, since \(keptReason). Its jobs can still get sessions.") }
+            let other = await OtherAccess(
+                kind: grantee.kind.rawValue.lowercased(), name: grantee.name, asking: grantee.client)
             options.printResult(
                 Change(
                     principal: arn, policyName: grant.policyName, changed: changed,
-                    stillAllowedBy: remaining.statements, unchecked: remaining.unchecked),
+                    stillAllowedBy: remaining.statements, unchecked: remaining.unchecked, otherAccess: other.sources,
+                    roleDeleted: repository.map { _ in false }, roleKeptReason: keptReason),
                 lines.map { $0.asOneLine + "\n" }.joined())
+            if changed { other.printNote() }
             guard changed else {
                 throw CommandFailure(
                     "\(grantee.displayName) has no grant --\(grant.access) \(grant.pattern.text.shellQuoted), so nothing was changed; "
@@ -115,5 +124,10 @@ extension AccessCommands {
         let changed: Bool
         var stillAllowedBy: [String]?
         var unchecked: [String]?
+        /// Nil if it was not checked.
+        var otherAccess: [String]?
+        /// Only for a repository.
+        var roleDeleted: Bool?
+        var roleKeptReason: String?
     }
 }

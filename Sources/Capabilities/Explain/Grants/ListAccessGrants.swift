@@ -7,7 +7,8 @@ internal import SignIn
 internal import State
 
 /// Lists what `conclave access grant` and `conclave sign-in grant` have given in the caller's account, and whatever
-/// else is allowed to the role that all people share. On request, it lists the ``OtherRights`` instead.
+/// else is allowed to the role that all people share. On request, it lists the ``OtherRights`` or one
+/// ``GranteeAccess`` instead.
 enum ListAccessGrants: Operation {
     static let name = "ListAccessGrants"
     static let cost = CostClass.query
@@ -17,10 +18,15 @@ enum ListAccessGrants: Operation {
     struct Input: InputStructure {
         let token: String?
         let asksForOtherRights: Bool
+        let granteeKind: String?
+        let granteeName: String?
 
         init(reading members: inout Members) {
             token = members.optional("NextToken", StringShape(1...8_192))
             asksForOtherRights = members.flag("OtherRights")
+            granteeKind = members.optional(
+                "GranteeKind", StringShape(oneOf: ["team", "person", "role", "user", "group"]))
+            granteeName = members.optional("GranteeName", GrantShapes.name)
         }
     }
 
@@ -28,6 +34,12 @@ enum ListAccessGrants: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         if input.asksForOtherRights { return try call.readOffloaded { try otherRights(call, $0) } }
+        if input.granteeKind != nil || input.granteeName != nil {
+            guard let kind = input.granteeKind, let name = input.granteeName else {
+                throw APIError(.validation, "Give GranteeKind together with GranteeName.")
+            }
+            return try call.readOffloaded { try access(ofKind: kind, named: name, call, $0) }
+        }
         let token = input.token ?? ""
         guard let cursor = Base64URL.decode(token.utf8.span.bytes) else { throw .invalidNextToken }
         return try call.readOffloaded { store in
@@ -70,6 +82,17 @@ enum ListAccessGrants: Operation {
         }
     }
 
+    private static func access(ofKind kind: String, named name: String, _ call: Call, _ store: StateStore) throws
+        -> ClosureOutput
+    {
+        let sources = try call.services.identities.account(call.account).map {
+            try GranteeAccess(identities: $0.identities, store: store, call: call).sources(kind: kind, name: name)
+        }
+        return ClosureOutput { json in
+            json.array("GranteeAccess", OtherRights.shortened(sources ?? [])) { $0.string($1) }
+        }
+    }
+
     private static func grants(of identities: AccountIdentities, _ call: Call) throws -> [GrantOutput] {
         var rows = identities.allGrants.filter { !$0.hasExpired(at: call.epochSeconds) }.map(GrantOutput.init)
         for (source, right, pattern) in identities.policyGrants {
@@ -87,7 +110,7 @@ enum ListAccessGrants: Operation {
         var allowsByPolicy = Dictionary(grouping: identities.grantRolePolicies, by: \.source.policyName).mapValues {
             $0.flatMap { AllowStatement.all(in: $0.document).map(\.summary) }
         }
-        allowsByPolicy.merge(try SharedRoleAllows(identities: identities, store: call.store).byResource()) { $0 + $1 }
+        allowsByPolicy.merge(try ResourceAllows(identities: identities, store: call.store).byResource()) { $0 + $1 }
         for (name, allows) in allowsByPolicy where !allows.isEmpty {
             var row = GrantOutput(kind: "role", name: AccessGrant.roleName, right: "policy")
             row.role = AccessGrant.roleName

@@ -53,7 +53,7 @@ package struct OtherRights {
                 policies.append((source, source.policyLabel + (isShared ? ", which all people share" : "")))
             }
         }
-        resources = try SharedRoleAllows(identities: identities, store: store).trustingRoleARNs().sorted().map {
+        resources = try ResourceAllows(identities: identities, store: store).trustingRoleARNs().sorted().map {
             "the trust policy of \($0), which names \(AccessGrant.roleName) or everybody"
         }
         let secrets = try Self.sharedSecretARNs(of: identities, in: store)
@@ -74,7 +74,7 @@ package struct OtherRights {
 
     private static func isHarmless(_ action: String) -> Bool { harmlessPrefixes.contains { action.hasPrefix($0) } }
 
-    private static func statementsGivingAccess(in document: String) -> [AllowStatement] {
+    static func statementsGivingAccess(in document: String) -> [AllowStatement] {
         AllowStatement.all(in: document).filter { !$0.allowsOnly(isHarmless) }
     }
 

@@ -3,7 +3,7 @@ internal import CommandLine
 package import Identities
 internal import JSON
 
-/// Finds the statements that may still let a grantee read the secrets of a revoked grant.
+/// Finds the statements that may still let a grantee read the secrets or parameters of a revoked grant.
 struct RemainingAccess {
     /// Limits the search, because each secret costs an API call.
     private static let secretsMax = 1_000
@@ -13,17 +13,13 @@ struct RemainingAccess {
     private(set) var unchecked: [String] = []
 
     init(of grantee: Grantee, arn: String, after grant: SecretGrant) async {
-        guard !grant.pattern.isForParameters else {
-            unchecked.append("other rights to parameters; ask 'conclave access explain'")
-            return
-        }
         do {
             for policyOwner in [grantee] + (try await grantee.groups()) {
                 try await searchPolicies(of: policyOwner, grant)
             }
         } catch { unchecked.append("the other policies of \(grantee.displayName): \(error)") }
-        // A secret's policy cannot name a group.
-        guard grantee.kind != .group else { return }
+        // A secret's policy cannot name a group, and a parameter has no policy.
+        guard grantee.kind != .group, !grant.pattern.isForParameters else { return }
         do { try await searchSecrets(for: arn, grant, grantee.client) } catch {
             unchecked.append("the policies of the secrets: \(error)")
         }
@@ -33,14 +29,12 @@ struct RemainingAccess {
         for name in try await policyOwner.inlinePolicyNames() {
             collectStatements(
                 try await policyOwner.inlinePolicy(name), "the policy \(name) of \(policyOwner.displayName)"
-            ) {
-                $0.covers(grant.resourceARN)
-            }
+            ) { $0.mayAllowReading(grant) }
         }
         for arn in try await policyOwner.attachedPolicyARNs() {
             collectStatements(
                 try await policyOwner.managedPolicy(arn), "the policy \(arn), attached to \(policyOwner.displayName)"
-            ) { $0.covers(grant.resourceARN) }
+            ) { $0.mayAllowReading(grant) }
         }
     }
 
@@ -63,7 +57,7 @@ struct RemainingAccess {
                 }
                 let answer = try await client.call("GetResourcePolicy") { $0.member("SecretId", arn) }.successBody()
                 collectStatements(answer["ResourcePolicy"]?.text, "the policy of the secret \(name)") {
-                    $0.namesPrincipal(principal) && $0.covers(arn)
+                    $0.allows("secretsmanager:GetSecretValue") && $0.namesPrincipal(principal) && $0.covers(arn)
                 }
             }
             token = page["NextToken"]?.text
@@ -88,7 +82,7 @@ struct RemainingAccess {
     private mutating func collectStatements(
         _ document: String?, _ location: String, where applies: (AllowStatement) -> Bool
     ) {
-        for statement in AllowStatement.allowingReads(in: document ?? "") where applies(statement) {
+        for statement in AllowStatement.all(in: document ?? "") where applies(statement) {
             statements.append(
                 "statement \(statement.number) of \(location)"
                     + (statement.hasConditions ? ", if its conditions hold" : ""))
@@ -102,10 +96,9 @@ extension AccountIdentities {
     package func policiesAllowingReads(of grant: SecretGrant, by holder: PolicyHolder) -> [(
         source: PolicySource, isGrant: Bool
     )] {
-        let action = grant.pattern.isForParameters ? "ssm:GetParameter" : "secretsmanager:GetSecretValue"
         let policies = ((try? policyDocuments(of: holder)) ?? []) + groupPolicyDocuments(of: holder)
         return policies.filter { _, document in
-            AllowStatement.all(in: document).contains { $0.allows(action) && $0.covers(grant.resourceARN) }
+            AllowStatement.all(in: document).contains { $0.mayAllowReading(grant) }
         }.map { ($0.source, parseGrant($0.source.policyName, $0.document) != nil) }
     }
 }

@@ -58,11 +58,11 @@ extension AccessCommands.Grant {
 }
 
 extension AccessCommands.Revoke {
-    /// - Returns: Whether the role is gone, so that no access can remain.
-    func deleteIfUnused(_ role: RepositoryRole) async -> Bool {
+    /// - Returns: Why the role stays; nil if it is gone, so that no access can remain.
+    func deleteIfUnused(_ role: RepositoryRole) async -> String? {
         do { return try await role.deleteIfUnused() } catch {
             FileHandles.printToStandardError("Warning: \(role.grantee.displayName) was not deleted: \(error)")
-            return false
+            return "it could not be deleted"
         }
     }
 }

@@ -63,14 +63,17 @@ struct RepositoryRole {
     /// Deletes the role, which ends its sessions. Keeps one that has policies, a boundary or an edited trust policy.
     /// The provider stays, since other roles may trust it.
     ///
-    /// - Returns: Whether the role was deleted.
-    func deleteIfUnused() async throws -> Bool {
-        guard let role = try await fetchRole(), storedTrust(of: role) != nil,
-            role.text("PermissionsBoundaryArn") == nil,
-            try await grantee.inlinePolicyNames().isEmpty, try await grantee.attachedPolicyARNs().isEmpty
-        else { return false }
+    /// - Returns: Why the role stays; nil if it is gone.
+    func deleteIfUnused() async throws -> String? {
+        guard let role = try await fetchRole() else { return nil }
+        let policies = try await grantee.inlinePolicyNames() + grantee.attachedPolicyARNs()
+        guard policies.isEmpty else {
+            return "it has the \(policies.count == 1 ? "policy" : "policies") \(policies.joined(separator: ", "))"
+        }
+        guard storedTrust(of: role) != nil else { return "its trust policy was edited" }
+        guard role.text("PermissionsBoundaryArn") == nil else { return "it has a permissions boundary" }
         try await client.iam("DeleteRole", ["RoleName": trust.roleName], isIdempotent: true, ignoring: "NoSuchEntity")
-        return true
+        return nil
     }
 
     func exists() async throws -> Bool { try await fetchRole() != nil }

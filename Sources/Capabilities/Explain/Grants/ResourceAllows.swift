@@ -5,15 +5,29 @@ internal import Policies
 internal import Secrets
 internal import State
 
-/// Finds what an account's KMS grants, and the policies of its secrets, keys and roles, allow to the role that all
-/// people share.
-struct SharedRoleAllows {
+/// Finds what an account's KMS grants, and the policies of its secrets, keys and roles, allow to a user or role.
+struct ResourceAllows {
     private typealias Document = (arn: String, text: String)
 
     let identities: AccountIdentities
     let store: StateStore
+    /// Whether a statement for everybody counts as naming the user or role.
+    var includesEverybody = true
 
-    /// Returns summaries of the Allow statements and KMS grants that name the role or everybody, by resource ARN.
+    /// Returns the account's resources whose own policies or KMS grants name a user or role, as sorted ARNs.
+    func resources(naming principal: Identity) throws -> (secrets: [String], keys: [String], roles: [String]) {
+        func own(_ arns: [String]) -> [String] {
+            Set(arns).filter { $0 != principal.arn && ResourceName(arn: $0)?.account == identities.account }.sorted()
+        }
+        let grantedKeys = try keyGrants(to: principal).keys.map { $0.arn(in: store.scope) }
+        return (
+            own(try secretPolicies(naming: principal).map(\.arn)),
+            own(try keyPolicies(naming: principal).map(\.arn) + grantedKeys),
+            own(try trustPolicies(naming: principal).map(\.arn))
+        )
+    }
+
+    /// Returns summaries of the Allow statements and KMS grants that name the role that all people share, by resource ARN.
     func byResource() throws -> [String: [String]] {
         guard let role = identities.grantRole else { return [:] }
         var summaries: [String: [String]] = [:]
@@ -28,7 +42,7 @@ struct SharedRoleAllows {
         return summaries
     }
 
-    /// Returns the ARNs of the account's other roles whose trust policies name the role or everybody.
+    /// Returns the ARNs of the account's other roles whose trust policies name the role that all people share.
     func trustingRoleARNs() throws -> [String] {
         guard let role = identities.grantRole else { return [] }
         return try trustPolicies(naming: role).map(\.arn).filter {
@@ -70,7 +84,8 @@ struct SharedRoleAllows {
     private func rows<Source: PolicyTable>(of _: Source.Type, naming role: Identity) throws -> [[UInt8]: PolicyInRow] {
         try store.withIndex(AllowedPrincipal<Source>.self) { index, txn in
             var rows: [[UInt8]: PolicyInRow] = [:]
-            for entry in [.id(role.id), .everyone].flatMap({ index.entries[AllowedPrincipal(principal: $0)] ?? [] }) {
+            let principals: [NamedPrincipal] = [.id(role.id)] + (includesEverybody ? [.everyone] : [])
+            for entry in principals.flatMap({ index.entries[AllowedPrincipal(principal: $0)] ?? [] }) {
                 rows[entry.key] = try Source.policies(inRow: entry.key, of: store, txn).first
             }
             return rows
