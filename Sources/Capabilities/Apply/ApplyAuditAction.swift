@@ -7,5 +7,7 @@ enum ApplyAuditAction: String, DocumentedAuditAction {
 
     static let topic = "Applied files"
 
-    var summary: String { "`conclave apply` recorded which files manage a provider or a receiver." }
+    var summary: String {
+        "`conclave apply` recorded which files manage a provider or a receiver, or what a section declares."
+    }
 }

@@ -3,9 +3,13 @@ package import ArgumentParser
 package import Operator
 package import State
 
-/// Makes a cluster match a file. It stores nothing itself: each item records the files that manage it.
+/// Makes a cluster match a file. Each item records the files that manage it.
 package struct ApplyCapability: SimpleCapability {
-    package static var stateDescription: StateDescription { .none }
+    package static var stateDescription: StateDescription {
+        StateDescription(
+            commands: [SetAppliedSection.self], rows: [AppliedSection.self],
+            comparisonRules: [.exempt(AppliedSection.self, because: "the settings that it describes are compared")])
+    }
     package static var services: [Service] { [.apply] }
     package static var auditActions: [any DocumentedAuditAction] { ApplyAuditAction.allCases }
     package static var findingCodes: [any FindingCode] { [] }

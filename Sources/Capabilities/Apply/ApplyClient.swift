@@ -77,6 +77,10 @@ struct ApplyClient {
         return Outcome()
     }
 
+    func record(_ update: AppliedSettings.Update) throws {
+        _ = try node().sendRequest(ApplyRequest.recordApplied(update))
+    }
+
     /// Looks for typos in the first new patterns, each of which costs a search. A caller who may not search, or a node
     /// of release 0.11.0, gives no warning.
     func warnOfUnmatchedPatterns(in plan: Plan) async {

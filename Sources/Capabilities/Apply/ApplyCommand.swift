@@ -17,8 +17,8 @@ struct ApplyCommand: AsyncParsableCommand {
                 - {team: payments, read: prod/payments/*}
                 - {team: payments, write: prod/*, approvers: security}
 
-            The plan also names the other rights that give access. A grant that somebody has revoked is not given \
-            again, and fails the run. The exit status is 2 for an error, and 1 if --dry-run finds a difference.
+            The plan also names the other rights that give access. Access that somebody has revoked or narrowed by \
+            hand is not given back, and fails the run. The exit status is 2 for an error, and 1 if --dry-run finds a difference.
 
             Example:
               conclave apply --export > access.yaml
@@ -151,9 +151,11 @@ struct ApplyCommand: AsyncParsableCommand {
             }
             try await perform(plan, secrets, client, &report)
         }
+        for update in plan.updates { try client.record(update) }
         guard remarks.unappliedCount == 0 else {
+            let items = plan.unappliedSettingCount == 0 ? "grants" : "entries"
             throw CommandFailure(
-                "\(remarks.unappliedCount) of the file's grants could not be applied; see 'drift' for why")
+                "\(remarks.unappliedCount) of the file's \(items) could not be applied; see 'drift' for why")
         }
         return plan.hasDifferences
     }

@@ -1,5 +1,7 @@
+import IAM
 import Identities
 import SignIn
+import State
 import Testing
 
 @testable import Apply
@@ -13,7 +15,7 @@ struct ModelCluster {
         """
 
     var identities = AccountIdentities(account: "123456789012", partition: "aws")
-    var node = NodeState()
+    var node = NodeState(applied: AppliedSettings())
 
     init() throws {
         let trust = #"{"Statement":{"Effect":"Allow","Principal":{"AWS":"*"},"Action":"sts:AssumeRole"}}"#
@@ -45,7 +47,51 @@ struct ModelCluster {
         let plan = try plan(sections, name: name, prunes: prunes)
         try #require(plan.remarks.problems == [] && plan.remarks.blockers == [])
         for step in plan.steps { try perform(step) }
+        for update in plan.updates {
+            switch update {
+            case .signIn(let settings): node.applied?.signIn = settings
+            case .providers(let names, let file): node.applied?.providers[file] = names
+            }
+        }
         return plan
+    }
+
+    /// Changes the account as one call to the API does.
+    mutating func byHand(at level: FeatureLevel = .newest, _ change: (inout GrantEditor) throws -> Void) throws {
+        _ = identities.takeChanges()
+        var editor = editor
+        try change(&editor)
+        editor.identities.trackRevocations(since: identities, by: "ann", at: 0) { $0 <= level }
+        identities = editor.identities
+    }
+
+    /// Revokes one entry of `grants` and gives another in the same write, as the console does.
+    mutating func replaceByHand(_ old: String?, with new: String?, at level: FeatureLevel = .newest) throws {
+        let (removed, added) = (try old.map(grant), try new.map(grant))
+        try byHand(at: level) { editor in
+            let stored = try removed.flatMap { $0.kind.isForPeople ? try editor.storedAccessGrant($0) : nil }
+            if let removed, case .editable(let present?) = try editor.lookUp(removed) {
+                let holder = removed.kind.isForPeople ? nil : try editor.holder(of: removed)
+                if let stored { editor.identities.removeGrant(matching: stored) }
+                if let holder {
+                    let name = try editor.policy(of: present.item).policyName
+                    try editor.removePolicy(named: name, from: holder, deletesUnused: true)
+                }
+            }
+            guard let added else { return }
+            guard added.kind.isForPeople else {
+                if let trust = try added.repositoryTrust() { try editor.ensureRole(of: trust) }
+                _ = try editor.give(editor.policy(of: added), to: editor.holder(of: added), overwritesEdited: true)
+                return
+            }
+            _ = try editor.identities.putGrant(editor.makeAccessGrant(added), roleID: "AROAPEOPLE", at: 0)
+            if let stored { editor.identities.setManagedBy(stored.managedBy ?? [], ofGrantMatching: stored) }
+        }
+    }
+
+    /// Reads an entry of `grants` that has one pattern, without its braces.
+    func grant(_ entry: String) throws -> DeclaredGrant {
+        try editor.normalized(try #require(try ApplyFile("name: a\ngrants: [{\(entry)}]", path: "f").grants?.first))
     }
 
     mutating func perform(_ step: Plan.Step) throws {

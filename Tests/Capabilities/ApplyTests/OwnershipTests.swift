@@ -30,13 +30,12 @@ struct OwnershipTests {
         #expect(try cluster.plan("grants: []").actions == [.remove])
     }
 
-    @Test mutating func `adoption keeps the grant's ID, and an edit by hand is reverted`() throws {
+    @Test mutating func `adoption keeps the grant's ID, and dropping a safeguard needs --prune`() throws {
         try grantByHand()
         #expect(try cluster.apply(team).actions == [.adopt])
         try grantByHand()
         #expect(cluster.identities.grant(id: "by-hand")?.managedBy == ["main"])
-        grant.requiresSecondFactor = true
-        try grantByHand()
+        try cluster.apply("grants: [{team: ops, read: a/*, require-mfa: true}]")
         #expect(try cluster.plan(team, prunes: false).remarks.blockers.count == 1)
         #expect(try cluster.apply(team).actions == [.change])
     }

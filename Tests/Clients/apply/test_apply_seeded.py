@@ -1,4 +1,7 @@
-"""Applies random files between random changes by hand, and compares `--strict` with real calls."""
+"""Applies random files between random changes by hand.
+
+No run may give back what a hand took, the plan's advice must work, and `--strict` must agree with real calls.
+"""
 
 # Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
@@ -23,15 +26,37 @@ from support.sign_in_roles import provider  # noqa: F401
 pytestmark = [LONG, pytest.mark.about("apply")]
 
 SEEDS = range(6)
-ROUNDS = 3
+ROUNDS = 5
 FOLDERS = ("a", "b")
+PATTERNS = {"a/*": {"a"}, "b/*": {"b"}, "*": {"a", "b"}}
+APPROVERS = ("p@example.org", "q@example.org")
 READ = document("secretsmanager:GetSecretValue", Resource="*")
 # The grantees that a file may name, and the callers who get their rights.
 CALLERS = {"team": {"ann", "bob"}, "person": {"ann"}, "user": {"app"}, "group": {"app", "cron"}, "github": {"job"}}
+PEOPLE = ("team", "person")
+# A grant's terms are the people who approve besides the team `security`, and the longest request in hours.
+STANDING = None
+ON_REQUEST = [(people, hours) for people in ((), APPROVERS[:1], APPROVERS[1:], APPROVERS) for hours in (1, 4)]
+
+
+def ways_to_read(terms):
+    """Names each thing that the terms let through. Access without approval includes them all."""
+    people, hours = terms or (APPROVERS, 4)
+    return {"at all", *people} | ({"for long"} if hours > 1 else set()) | (set() if terms else {"unapproved"})
+
+
+def rights(grants):
+    """Breaks grants, which map a kind of grantee and a pattern to terms, into their smallest parts."""
+    return {
+        (kind, folder, way)
+        for (kind, pattern), terms in grants.items()
+        for folder in PATTERNS[pattern]
+        for way in ways_to_read(terms)
+    }
 
 
 class Account:
-    """Five callers, and a model of the file and of the revocations. A grant is a kind of grantee and a folder."""
+    """Five callers, a file, and the rights that hands have taken and that the file has declared ever since."""
 
     def __init__(self, node, provider, issuer, path, rng):
         self.node, self.issuer, self.path, self.rng = node, issuer, path, rng
@@ -52,58 +77,132 @@ class Account:
             "group": {"group": "programs"},
             "github": {"github": "acme/shop", "branch": "main", "issuer": issuer.url},
         }
-        self.declared = set()
-        self.revoked = set()
-        self.has_provider_keys = False
+        self.provider_arn = f"arn:aws:iam::{ACCOUNT}:oidc-provider/{issuer.host}"
+        self.declared = {}
+        self.taken = set()
+        # The kinds of right that a merge has had to withhold.
+        self.withheld = set()
         # Undoes the changes by hand that no file can.
         self.repairs = []
         self.apply("--yes")
 
     def apply(self, *options):
-        grants = [self.grantees[kind] | {"read": f"{folder}/*"} for kind, folder in sorted(self.declared)]
+        grants = [self.entry(grant, terms) for grant, terms in self.declared.items()]
         # The last grant lets everybody sign in.
         self.path.write_text(json.dumps({"name": "main", "grants": [*grants, {"team": "all", "read": "none"}]}))
         done = conclave("apply", self.path, "--prune", "--format", "json", *options, **self.node.client_environment())
         assert done.stdout, done.stderr
         return done.returncode, json.loads(done.stdout)
 
-    def by_hand(self, verb, kind, folder):
-        flags = [f"--{key}={value}" for key, value in self.grantees[kind].items()]
-        return conclave("access", verb, *flags, "--read", f"{folder}/*", **self.node.client_environment())
+    def entry(self, grant, terms=STANDING):
+        entry = self.grantees[grant[0]] | {"read": grant[1]}
+        if terms:
+            entry |= {"approvers": "security", "approver-person": list(terms[0]), "max-duration": f"{terms[1]}h"}
+        return {key: value for key, value in entry.items() if value}
 
-    def pick(self, grants, kinds=CALLERS):
-        choices = sorted(grant for grant in grants if grant[0] in kinds)
+    def by_hand(self, verb, grant, terms=STANDING, *more):
+        values = {key: one if isinstance(one, list) else [one] for key, one in self.entry(grant, terms).items()}
+        flags = [f"--{key}={value}" for key in values for value in values[key]]
+        done = conclave("access", verb, *flags, *more, **self.node.client_environment())
+        assert done.returncode == 0 or verb == "revoke", done.stderr
+
+    def rows(self):
+        rows = call(self.node, None, "ListAccessGrants")["Grants"]
+        return {
+            (row["Kind"].replace("repository", "github"), row["Pattern"]): row
+            for row in rows
+            if row.get("Pattern") in PATTERNS and row["Name"] != "all"
+        }
+
+    def has_provider(self):
+        return {"Arn": self.provider_arn} in self.iam.list_open_id_connect_providers()["OpenIDConnectProviderList"]
+
+    def in_force(self, only_managed=False):
+        """Returns the permanent grants that work."""
+        has_provider = self.has_provider()
+        return {
+            grant: (tuple(row.get("ApproverPeople", ())), row["MaxDurationSeconds"] // 3_600)
+            if "Approvers" in row
+            else STANDING
+            for grant, row in self.rows().items()
+            if "ExpiresAt" not in row
+            and (has_provider or grant[0] != "github")
+            and ("ManagedBy" in row or not only_managed)
+        }
+
+    def pick(self, kinds=CALLERS):
+        choices = sorted(grant for grant in self.in_force(only_managed=True) if grant[0] in kinds)
         return self.rng.choice(choices) if choices else None
 
-    def merge(self):
-        everything = [(kind, folder) for kind in CALLERS for folder in FOLDERS]
-        self.declared ^= {grant for grant in everything if self.rng.random() < 0.3}
-        self.revoked &= self.declared
-        status, report = self.apply("--yes")
-        assert sum("was revoked by" in line for line in report["drift"]) == len(self.revoked), report
-        assert status == 2 or not self.revoked
+    def unapplied(self):
+        in_force = self.in_force()
+        return {grant: terms for grant, terms in self.declared.items() if in_force.get(grant, "absent") != terms}
 
-    def revoke(self, grant=None):
-        grant = grant or self.pick(self.declared - self.revoked)
-        if grant and self.by_hand("revoke", *grant).returncode == 0 and grant in self.declared:
-            self.revoked.add(grant)
+    def merge(self):
+        """Adds, drops and widens lines without a look at the cluster, as a pull request that was written earlier."""
+        for grant in [(kind, pattern) for kind in CALLERS for pattern in PATTERNS]:
+            chance = self.rng.random()
+            if grant not in self.declared:
+                if chance < (0.1 if grant[1] == "*" else 0.4):
+                    is_on_request = grant[0] in PEOPLE and self.rng.random() < 0.7
+                    self.declared[grant] = self.rng.choice(ON_REQUEST[3:]) if is_on_request else STANDING
+            elif chance < 0.15:
+                del self.declared[grant]
+            elif chance < 0.35:
+                self.declared[grant[0], "*"] = self.declared.pop(grant)
+            elif chance < 0.45 and self.declared[grant]:
+                self.declared[grant] = self.rng.choice([STANDING, (APPROVERS, 4)])
+        status, report = self.apply("--yes")
+        assert not self.taken & rights(self.in_force()), report
+        assert (status == 2) == bool(self.unapplied()), report
+        self.taken &= rights(self.declared)
+        self.withheld |= {kind for kind, _, _ in self.taken} | {way for _, _, way in self.taken}
+
+    def change_by_hand(self, change):
+        before = rights(self.in_force(only_managed=True))
+        change()
+        self.taken = (self.taken | before) - rights(self.in_force())
+
+    def revoke(self):
+        if grant := self.pick():
+            self.by_hand("revoke", grant)
 
     def offboard(self):
-        if grants := {grant for grant in self.declared - self.revoked if grant[0] == "person"}:
+        if self.pick(["person"]):
             access(self.node, "offboard", self.people["ann"].email)
-            self.revoked |= grants
+
+    def narrow_terms(self):
+        if grant := self.pick(PEOPLE):
+            ways = ways_to_read(self.in_force()[grant])
+            if stricter := [terms for terms in ON_REQUEST if ways_to_read(terms) < ways]:
+                self.by_hand("grant", grant, self.rng.choice(stricter))
+
+    def narrow_pattern(self):
+        for grant, terms in self.in_force(only_managed=True).items():
+            if grant[1] == "*" and (grant[0], "a/*") not in self.rows():
+                self.by_hand("grant", (grant[0], "a/*"), terms)
+                self.by_hand("revoke", grant)
+
+    def limit_time(self):
+        if grant := self.pick(PEOPLE):
+            self.by_hand("grant", grant, self.in_force()[grant], "--for=1h")
+
+    def delete_provider(self):
+        if self.pick(["github"]):
+            self.iam.delete_open_id_connect_provider(OpenIDConnectProviderArn=self.provider_arn)
+
+    def give(self, grant):
+        self.by_hand("revoke", grant)
+        self.by_hand("grant", grant, self.declared[grant])
 
     def grant_again(self):
-        if grant := self.pick(self.revoked):
-            assert self.by_hand("grant", *grant).returncode == 0
-            self.revoked.remove(grant)
+        if grants := sorted(self.unapplied()):
+            self.give(self.rng.choice(grants))
 
     def edit_grant(self):
-        if grant := self.pick(self.declared - self.revoked, ["user"]):
-            names = self.iam.list_user_policies(UserName="app")["PolicyNames"]
-            for name in (name for name in names if name.startswith(f"conclave-read-{grant[1]}-")):
-                self.iam.put_user_policy(UserName="app", PolicyName=name, PolicyDocument=READ)
-                self.repairs.append(lambda: self.revoke(grant))
+        if grant := self.pick(["user"]):
+            self.iam.put_user_policy(UserName="app", PolicyName=self.rows()[grant]["PolicyName"], PolicyDocument=READ)
+            self.repairs.append(lambda: self.by_hand("revoke", grant))
 
     def add_policy(self):
         kind, name = self.rng.choice([("user", "cron"), ("group", "programs"), ("role", "conclave-people")])
@@ -124,22 +223,23 @@ class Account:
         """Does what the plan advises."""
         while self.repairs:
             self.repairs.pop()()
+        for grant, row in self.rows().items():
+            if "ExpiresAt" in row or "ManagedBy" not in row and grant not in self.declared:
+                self.by_hand("revoke", grant)
         if self.rng.random() < 0.5:
-            self.declared -= self.revoked
-            self.revoked.clear()
-        while self.revoked:
-            self.grant_again()
-        self.apply("--yes")
+            self.declared = self.in_force()
+        for grant in self.unapplied():
+            self.give(grant)
+        status, report = self.apply("--yes")
+        assert (status, report["drift"]) == (0, []), report
+        self.taken.clear()
 
     def job_client(self):
         """Returns None while the repository has no role."""
         roles = [role["Arn"] for role in self.iam.list_roles()["Roles"] if role["RoleName"].startswith("github-")]
         if not roles:
             return None
-        if not self.has_provider_keys:
-            arn = f"arn:aws:iam::{ACCOUNT}:oidc-provider/{self.issuer.host}"
-            access(self.node, "provider-keys", arn, self.issuer.key_set, "--data-dir", self.node.data)
-            self.has_provider_keys = True
+        access(self.node, "provider-keys", self.provider_arn, self.issuer.key_set, "--data-dir", self.node.data)
         token = self.issuer.token(github_claims("acme/shop"), f"conclave:{ACCOUNT}")
         session = self.node.client(service="sts").assume_role_with_web_identity(
             RoleArn=roles[0], RoleSessionName="job", WebIdentityToken=token
@@ -157,37 +257,43 @@ class Account:
         }
 
     def declared_reads(self):
-        named = {(caller, folder) for kind, folder in self.declared for caller in CALLERS[kind]}
+        standing = [(kind, folder) for kind, folder, way in rights(self.declared) if way == "unapproved"]
+        named = {(caller, folder) for kind, folder in standing for caller in CALLERS[kind]}
         return named | {("root", folder) for folder in FOLDERS}
 
 
 def passes_strict(account):
     """Plays one seed, and returns whether `--strict` has passed at its end."""
     rng = account.rng
-    changes = [account.revoke, account.offboard, account.edit_grant, account.grant_again]
-    changes += [account.add_policy, account.share_secret, account.add_timed_grant]
+    narrowings = [account.revoke, account.offboard, account.narrow_terms, account.narrow_pattern, account.limit_time]
+    narrowings += [account.narrow_terms, account.delete_provider, account.edit_grant]
+    others = [account.grant_again, account.add_policy, account.share_secret, account.add_timed_grant]
     account.merge()
     for _ in range(ROUNDS):
-        for change in rng.sample(changes, 2):
-            change()
+        for change in [*rng.sample(narrowings, 3), rng.choice(others)]:
+            account.change_by_hand(change)
+        account.merge()
         account.merge()
         if rng.random() < 0.6:
             account.clean_up()
         status, report = account.apply("--dry-run", "--strict")
         assert status == (0 if report["matches"] else 1)
         if status == 0:
-            assert not account.revoked and account.real_reads() == account.declared_reads()
+            assert account.real_reads() == account.declared_reads()
     return status == 0
 
 
-def test_strict_passes_only_if_exactly_the_file_s_grantees_read(provider, tmp_path):
-    passed = 0
+def test_merges_give_nothing_back_and_strict_passes_only_if_exactly_the_file_s_grantees_read(provider, tmp_path):
+    passed, withheld = 0, set()
     with JobIssuer(tmp_path) as issuer:
         for seed in SEEDS:
             print("seed", seed)
             folder = tmp_path / f"seed-{seed}"
             folder.mkdir()
             with node_with_sign_in(folder, provider) as node:
-                passed += passes_strict(Account(node, provider, issuer, folder / "access.yaml", random.Random(seed)))
+                account = Account(node, provider, issuer, folder / "access.yaml", random.Random(seed))
+                passed += passes_strict(account)
+                withheld |= account.withheld
     print(f"--strict has passed in {passed} of {len(SEEDS)} seeds")
     assert len(SEEDS) / 3 <= passed < len(SEEDS)
+    assert withheld == CALLERS.keys() | ways_to_read(STANDING)

@@ -2,6 +2,7 @@ import Testing
 
 @testable import Standby
 @testable import AccessRequests
+@testable import Apply
 @testable import Backups
 @testable import Exposure
 @testable import KMS
@@ -60,6 +61,8 @@ struct ShippedSchemaTests {
                 (ComparisonCommand.self, [52]),
                 (ResumeCommand.self, [54]),
                 (ReturnedMembersCommand.self, [57]),
+                (PutLoginHolders.self, [58]),
+                (SetAppliedSection.self, [59]),
             ], in: schema.commandDecoders)
     }
 

@@ -1,5 +1,4 @@
 internal import CommandLine
-internal import Encodings
 internal import Explain
 internal import Identities
 internal import Providers
@@ -11,6 +10,8 @@ struct RevocationChange: Codable, Equatable, Sendable {
     let label: String
     let oldFiles: [String]
     let newFiles: [String]
+    /// Nil for a revocation without ``GrantRevocation/details``.
+    var revision: Int?
 
     var summary: ChangeSummary {
         ChangeSummary(action: newFiles.count > oldFiles.count ? .keep : .forget, item: "the revocation of \(label)")
@@ -29,24 +30,20 @@ extension GrantEditor {
     mutating func apply(_ change: RevocationChange) throws {
         let stored = identities.revocation(id: change.revocationId)
         guard stored?.managedBy ?? [] != change.newFiles else { return }
-        guard let revocation = stored, revocation.managedBy == change.oldFiles, ManagedBy.isValid(change.newFiles)
+        guard let revocation = stored, revocation.managedBy == change.oldFiles, ManagedBy.isValid(change.newFiles),
+            // A client of release 0.12.0 drops the revision.
+            change.revision == nil || change.revision == revocation.details?.revision
         else {
             throw CommandFailure("the revocation has changed since the plan was made")
         }
-        if let holder = PolicyHolder(kind: revocation.granteeKind, name: revocation.granteeName) {
+        if let holder = identities.holder(of: revocation) {
             require("Put", on: holder)
+        } else if revocation.granteeKind == GrantRevocation.providerKind {
+            let providerARN = arn("oidc-provider/\(revocation.granteeName)")
+            permissions.insert(GrantPermission(action: "iam:CreateOpenIDConnectProvider", arn: providerARN))
         } else {
             requireForPeople("conclave:PutAccessGrant", AccessGrant.iamActionsToPut)
         }
         identities.setManagedBy(change.newFiles, of: revocation)
-    }
-}
-
-extension GrantRevocation {
-    /// Continues the grant's label.
-    var reason: String {
-        let time = UTCTime(millisecondsSince1970: revokedAt * 1_000).text.prefix(19)
-        return "was revoked by \(revokedBy) at \(time)Z; remove it from the file, or give it again with "
-            + "'conclave access grant'"
     }
 }

@@ -12,7 +12,7 @@ internal import SignIn
 struct GrantEditor {
     enum Lookup {
         case editable(Managed<DeclaredGrant>?)
-        /// The grant was revoked, or something that no file may touch has its place. The reason continues its label.
+        /// Something that no file may touch has the grant's place. The reason continues the grant's label.
         case reserved(reason: String)
     }
 
@@ -44,9 +44,12 @@ struct GrantEditor {
 
     /// Finds the grant that has the same key as a normalized one.
     func lookUp(_ grant: DeclaredGrant) throws -> Lookup {
-        let found = try grant.kind.isForPeople ? lookUpAccessGrant(grant) : lookUpPolicyGrant(grant)
-        if case .editable(_?) = found { return found }
-        return try revocation(of: grant).map { Lookup.reserved(reason: $0.reason) } ?? found
+        try grant.kind.isForPeople ? lookUpAccessGrant(grant) : lookUpPolicyGrant(grant)
+    }
+
+    /// Returns the grant with the same key as a normalized one, unless it is missing, timed or edited.
+    func presentGrant(like grant: DeclaredGrant) throws -> DeclaredGrant? {
+        if case .editable(let present) = try lookUp(grant) { present?.item } else { nil }
     }
 
     private func lookUpAccessGrant(_ grant: DeclaredGrant) throws -> Lookup {
@@ -66,6 +69,12 @@ struct GrantEditor {
             case .editable(let current) = try lookUp(grant), current == change.old || current == change.new
         else { throw CommandFailure("the grant or sign-in has changed since the plan was made") }
         guard current != change.new else { return }
+        if change.new != nil, !change.changesOnlyOwners {
+            var check = RevocationCheck(self)
+            if let conflict = try check.conflict(of: grant) {
+                throw CommandFailure("the cluster has changed since the plan was made: the grant \(conflict.reason)")
+            }
+        }
         if grant.kind.isForPeople { try changeAccessGrant(grant, change) } else { try changePolicyGrant(grant, change) }
     }
 
@@ -110,7 +119,7 @@ struct GrantEditor {
     }
 
     /// Goes through the input of PutAccessGrant, so that both accept the same grants.
-    private func makeAccessGrant(_ grant: DeclaredGrant) throws -> AccessGrant {
+    func makeAccessGrant(_ grant: DeclaredGrant) throws -> AccessGrant {
         let input = JSONWriter.text { json in
             json.member(grant.kind == .team ? "Team" : "Person", grant.name)
             json.member("Right", grant.right.rawValue)

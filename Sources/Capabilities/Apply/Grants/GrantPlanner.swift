@@ -32,43 +32,81 @@ struct GrantPlanner {
     /// The account as it is after the plan.
     private(set) var editor: GrantEditor
     private(set) var plan = GrantPlan()
-    /// The file's valid grants, normalized.
+    /// The file's valid grants, normalized. One that would undo a revocation is left out, or has its present terms.
     private var declared: [DeclaredGrant] = []
     private var indexByKey: [[UInt8]: Int] = [:]
     private var hasExceededQuota = false
     /// The grants of the file that are not in force as declared.
     private var unapplied: [DeclaredGrant] = []
+    /// The revocations that the file would undo.
+    private var undoneRevocationIDs: Set<String> = []
 
     /// - Parameter changesIdentities: Whether the same file changes who counts as a grantee.
     init(_ grants: [DeclaredGrant], _ reconciler: Reconciler, editor: GrantEditor, changesIdentities: Bool) {
         self.editor = editor
-        validate(grants)
+        holdBackConflicts(among: validate(grants), of: reconciler.fileName)
         let existing = editor.list()
         plan.remarks.notes = existing.notes
-        let changes = reconciler.changes(from: existing.grants, to: declared, &plan.remarks)
+        var changes = reconciler.changes(from: existing.grants, to: declared, &plan.remarks)
         guard plan.remarks.problems.isEmpty else { return }
+        changes = postponingReplacedGrants(in: changes)
         planRevocations(of: reconciler.fileName)
         reportEditedGrants(of: reconciler.fileName)
         for change in changes { checkTerms(of: change, prunes: reconciler.prunes) }
         order(changes, changesIdentities: changesIdentities)
-        for grant in declared {
-            guard let trust = try? grant.repositoryTrust(), !self.editor.hasProvider(of: trust) else { continue }
-            plan.remarks.addUnapplied(
-                grant, reason: "has lost its IAM provider or audience; restore that with 'conclave access grant'")
+    }
+
+    /// Divides the valid grants into ``declared`` and ``unapplied``.
+    private mutating func holdBackConflicts(among grants: [DeclaredGrant], of fileName: String) {
+        var check = RevocationCheck(editor, file: fileName, declaring: grants)
+        for grant in grants {
+            do {
+                let conflict = try check.conflict(of: grant)
+                undoneRevocationIDs.formUnion(conflict?.revocationIDs ?? [])
+                var reason = conflict?.reason
+                switch try editor.lookUp(grant) {
+                case .editable(let present): declared += [conflict == nil ? grant : present?.item].compactMap { $0 }
+                case .reserved(let obstacle): reason = grant.kind.isForPeople ? reason ?? obstacle : obstacle
+                }
+                guard let reason else { continue }
+                unapplied.append(grant)
+                plan.remarks.addUnapplied(grant, reason: reason)
+            } catch { addProblem(error, of: grant, at: indexByKey[grant.key]) }
         }
     }
 
-    /// Makes each revocation name the file exactly if the file declares its grant. A renamed file thus takes it over.
+    /// Keeps a grant that an unapplied, wider one is to replace. Its removal would cut off access that the file gives,
+    /// or that a hand has chosen to leave.
+    private mutating func postponingReplacedGrants(in changes: [GrantChange]) -> [GrantChange] {
+        var kept: [GrantChange] = []
+        for change in changes {
+            if change.new == nil, let old = change.item, let wider = unappliedReplacement(of: old) {
+                plan.remarks.drift.append("\(old.label) stays until \(wider.label) can be applied")
+            } else {
+                kept.append(change)
+            }
+        }
+        return kept
+    }
+
+    private func unappliedReplacement(of grant: DeclaredGrant) -> DeclaredGrant? {
+        guard !unapplied.isEmpty else { return nil }
+        let isNarrowed = (try? editor.revocation(of: grant)).map { undoneRevocationIDs.contains($0.id) } ?? false
+        return unapplied.first { $0.includes(grant, ignoringTerms: isNarrowed) }
+    }
+
+    /// Makes each revocation name the file exactly if the file would undo it. A renamed file thus takes it over.
     private mutating func planRevocations(of fileName: String) {
         let revocations = editor.identities.allRevocations
         guard !revocations.isEmpty else { return }
-        let declaredIDs = Set((declared + unapplied).compactMap { try? editor.revocation(of: $0)?.id })
         var changes: [RevocationChange] = []
         for revocation in revocations {
             let old = revocation.managedBy
-            let new = (old.filter { $0 != fileName } + (declaredIDs.contains(revocation.id) ? [fileName] : [])).sorted()
+            let isUndone = undoneRevocationIDs.contains(revocation.id)
+            let new = (old.filter { $0 != fileName } + (isUndone ? [fileName] : [])).sorted()
             let change = RevocationChange(
-                revocationId: revocation.id, label: revocation.label, oldFiles: old, newFiles: new)
+                revocationId: revocation.id, label: revocation.label, oldFiles: old, newFiles: new,
+                revision: revocation.details?.revision)
             // The editor refuses only a name beyond the limit, and the other names keep the revocation.
             if new != old, (try? editor.apply(change)) != nil { changes.append(change) }
         }
@@ -115,7 +153,9 @@ struct GrantPlanner {
         change.item?.approval != nil ? 2 : change.item?.requireMfa == true ? 1 : 0
     }
 
-    private mutating func validate(_ grants: [DeclaredGrant]) {
+    /// - Returns: The valid grants, normalized.
+    private mutating func validate(_ grants: [DeclaredGrant]) -> [DeclaredGrant] {
+        var valid: [DeclaredGrant] = []
         var trustByRole: [String: RepositoryTrust] = [:]
         for (index, written) in grants.enumerated() {
             do {
@@ -129,14 +169,10 @@ struct GrantPlanner {
                         throw CommandFailure("give each grant to these jobs the same 'repository-id'")
                     }
                 }
-                switch try editor.lookUp(grant) {
-                case .editable: declared.append(grant)
-                case .reserved(let reason):
-                    unapplied.append(grant)
-                    plan.remarks.addUnapplied(grant, reason: reason)
-                }
+                valid.append(grant)
             } catch { addProblem(error, of: written, at: index) }
         }
+        return valid
     }
 
     private mutating func checkTerms(of change: GrantChange, prunes: Bool) {

@@ -26,6 +26,7 @@ enum ApplyRequest: AdminRequest {
     case changeRevocation(account: String, RevocationChange)
     /// - Parameter name: A provider's issuer, or a receiver's name.
     case setManagedBy([String], ItemKind, name: String)
+    case recordApplied(AppliedSettings.Update)
 
     static var jsonWrapperKey: String? { "apply" }
     var timeoutSeconds: Int { 60 }
@@ -42,6 +43,8 @@ enum ApplyRequest: AdminRequest {
         case .setManagedBy(let files, let kind, let name):
             fields = AuditFields(
                 .write, ApplyAuditAction.setManagedBy, [kind.rawValue: name, "files": files.joined(separator: " ")])
+        case .recordApplied(let update):
+            fields = AuditFields(.write, ApplyAuditAction.setManagedBy, ["section": update.sectionName])
         }
         return fields
     }
@@ -77,6 +80,8 @@ enum ApplyRequest: AdminRequest {
             guard try await services.stateHandle.proposeAndWait(command) == .done else {
                 throw CommandFailure("the \(kind.rawValue) was removed meanwhile")
             }
+        case .recordApplied(let update):
+            try await services.stateHandle.proposeAndWait(Command(try update.command())).throwIfRefused()
         }
         return AdminHandler.Response()
     }

@@ -10,8 +10,11 @@ struct NodePlan {
     private(set) var otherSteps: [Plan.Step] = []
     private(set) var remarks = Remarks()
     private(set) var effectOnGrants = GrantQuery.NodeChanges()
+    /// What to record once the steps are made.
+    private(set) var updates: [AppliedSettings.Update] = []
 
-    private let file: ApplyFile
+    /// The file without what it would give back.
+    private var file: ApplyFile
     private let state: NodeState
     private let secrets: FileSecrets
     private let reconciler: Reconciler
@@ -23,15 +26,67 @@ struct NodePlan {
         self.secrets = secrets
         self.allowsNewIssuer = allowsNewIssuer
         reconciler = Reconciler(fileName: file.name, prunes: prunes)
-        effectOnGrants.signIn = file.signIn?.settings
-        effectOnGrants.providerNames = file.providers?.map(\.name) ?? []
+        if let applied = state.applied { holdBackConflicts(with: applied) }
+        effectOnGrants.signIn = self.file.signIn?.settings
+        effectOnGrants.providerNames = self.file.providers?.map(\.name) ?? []
 
-        let removals = file.providers.map { planProviders($0) } ?? []
-        if let signIn = file.signIn { planSignIn(signIn) }
+        let removals = self.file.providers.map { planProviders($0) } ?? []
+        if let signIn = self.file.signIn { planSignIn(signIn) }
         identitySteps += removals
         if let schedule = file.schedule { planSchedule(schedule) }
         if let receivers = file.receivers { planReceivers(receivers) }
         if let blocker = state.blocker, !(identitySteps + otherSteps).isEmpty { remarks.blockers.append(blocker) }
+    }
+
+    /// Leaves out the providers and the sign-in that would give back what somebody has taken by hand.
+    private mutating func holdBackConflicts(with applied: AppliedSettings) {
+        if let signIn = file.signIn {
+            if let reason = conflict(of: signIn.settings, with: applied) {
+                remarks.addUnapplied(signIn, reason: reason)
+                file.signIn = nil
+            } else if signIn.settings != applied.signIn {
+                updates.append(.signIn(signIn.settings))
+            }
+        }
+        guard let providers = file.providers else { return }
+        let names = providers.map(\.name).sorted()
+        if names != applied.providers[file.name] ?? [] { updates.append(.providers(names: names, file: file.name)) }
+        for provider in providers where state.provider(named: provider.name) == nil {
+            guard applied.hasProvider(named: provider.name) else { continue }
+            remarks.addUnapplied(
+                provider,
+                reason: "was removed by hand; remove it from the file, or allow it again with "
+                    + "'conclave operator provider allow'")
+            file.providers?.removeAll { $0.name == provider.name }
+        }
+    }
+
+    /// Another issuer, client, host or CA is no conflict, since it needs `--allow-new-issuer`.
+    ///
+    /// - Returns: Why the settings are not applied, as the rest of a sentence; nil if they give nothing back.
+    private func conflict(of declared: SignInSettings, with applied: AppliedSettings) -> String? {
+        let remedy = "or run 'conclave sign-in enable' with the file's settings"
+        if state.signIn == nil, applied.signIn != nil {
+            return "was disabled by hand; remove it from the file, \(remedy)"
+        }
+        if hasLostProvider(declared, applied) { return "has lost its provider; remove it from the file, \(remedy)" }
+        guard let present = state.signIn?.settings else { return nil }
+        let restored = applied.restoredSettings(by: declared, over: present)
+        guard !restored.wideningWarnings(since: present).isEmpty else { return nil }
+        func terms(_ settings: SignInSettings) -> [Field] {
+            DeclaredSignIn(settings: settings, connection: .init(), isPublicClient: false).terms
+        }
+        let differences = Field.differences(from: terms(restored), to: terms(present))
+        return "was changed by hand (\(differences.joined(separator: ", "))), and the file may admit more people; "
+            + "change the file likewise, \(remedy)"
+    }
+
+    /// Enabling sign-in would allow its issuer again.
+    private func hasLostProvider(_ declared: SignInSettings, _ applied: AppliedSettings) -> Bool {
+        let issuer = declared.issuerName
+        guard state.provider(named: issuer) == nil else { return false }
+        return applied.hasProvider(named: issuer)
+            || applied.signIn?.issuerName == issuer && state.signIn?.settings.issuerName == issuer
     }
 
     /// - Returns: The removals, which wait until sign-in has left its former issuer.

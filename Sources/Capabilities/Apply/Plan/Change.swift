@@ -44,9 +44,9 @@ struct ChangeSummary: Encodable, Equatable {
         case adopt
         /// The file stops managing an item that another file still declares.
         case release
-        /// The file declares a grant that was revoked under another file's name, and now keeps it revoked too.
+        /// The file would undo a revocation that names only other files, and now keeps it in force too.
         case keep
-        /// The file no longer declares a revoked grant.
+        /// The file gives back nothing of a revoked or narrowed grant.
         case forget
     }
 
@@ -69,14 +69,14 @@ struct Remarks: Codable, Equatable, Sendable {
     var blockers: [String] = []
     /// Differences between file and cluster that the plan leaves.
     var drift: [String] = []
-    /// How many entries of ``drift`` are declared grants that will not be in force as declared.
+    /// How many entries of ``drift`` are declared items that will not be in force as declared.
     var unappliedCount = 0
     /// What another file manages or none can declare, and therefore is no difference.
     var notes: [String] = []
     var warnings: [String] = []
 
-    mutating func addUnapplied(_ grant: DeclaredGrant, reason: String) {
-        drift.append("\(grant.label) \(reason)")
+    mutating func addUnapplied(_ item: some DeclaredItem, reason: String) {
+        drift.append("\(item.label) \(reason)")
         unappliedCount += 1
     }
 

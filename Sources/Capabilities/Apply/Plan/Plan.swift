@@ -38,6 +38,10 @@ struct Plan {
     let otherRights: [String]?
     /// The roles and users of functions and runners, which are listed and accepted.
     let serviceRoles: [String]
+    /// What to record after the steps. It changes no setting.
+    let updates: [AppliedSettings.Update]
+    /// How many of the unapplied items are providers or sign-in.
+    let unappliedSettingCount: Int
     private let roleARNPrefix: String?
 
     /// Either part is nil if it is not applied.
@@ -49,6 +53,8 @@ struct Plan {
         changeCount = changes.count
         otherRights = grants?.serviceRoles == nil ? nil : grants?.remarks.notes
         serviceRoles = grants?.serviceRoles ?? []
+        updates = node?.updates ?? []
+        unappliedSettingCount = node?.remarks.unappliedCount ?? 0
         roleARNPrefix = grants?.roleArnPrefix
         for case let part? in [node?.remarks, grants?.remarks] { remarks.add(part) }
     }

@@ -1,18 +1,45 @@
+internal import AWSClient
 package import Identities
+internal import Providers
 package import State
 
 extension AccountIdentities {
-    /// Records which grants of applied files the pending changes revoke, and which they give again. Call it after every
-    /// change by hand, and after the check of the account's size, which must not prevent a revocation.
+    /// Records what the pending changes take from the grants of applied files, and what they give again. Call it after
+    /// every change by hand, and after the check of the account's size, which must not prevent a revocation.
     ///
     /// - Parameter now: In seconds since 1970.
     package mutating func trackRevocations(
         since old: AccountIdentities, by caller: String, at now: Int64, in store: StateStore
     ) throws {
-        liftRevocationsOfRestoredGrants()
-        let revocations = newRevocations(since: old, by: caller, at: now)
-        guard !revocations.isEmpty, try store.level() >= .v0_12, try store.downstreamClusters(below: .v0_12).isEmpty
-        else { return }
-        for revocation in revocations { setManagedBy(revocation.managedBy, of: revocation) }
+        try trackRevocations(since: old, by: caller, at: now) { level in
+            try store.level() >= level && store.downstreamClusters(below: level).isEmpty
+        }
+    }
+
+    /// - Parameter isSupported: Whether all nodes, and all regions that share the account, have a level.
+    package mutating func trackRevocations(
+        since old: AccountIdentities, by caller: String, at now: Int64, isSupported: (FeatureLevel) throws -> Bool
+    ) rethrows {
+        let tracker = RevocationTracker(
+            since: old, jobAudience: JobToken.audience(account: account), filesMax: ManagedBy.countMax
+        ) { roleName, trustPolicy in
+            RepositoryTrust(
+                roleName: roleName, trustPolicy: trustPolicy, partition: old.partition, account: old.account
+            )
+            .map { ($0.jobs, $0.repositoryID) }
+        }
+        tracker.endRestoredRevocations(in: &self)
+        let losses = tracker.losses(in: self)
+        guard !losses.isEmpty, try isSupported(.v0_12) else { return }
+        let withDetails = try isSupported(.v0_13)
+        for loss in losses where withDetails || loss.isRemoval {
+            tracker.record(loss, by: caller, at: now, withDetails: withDetails, in: &self)
+        }
+    }
+}
+
+extension RepositoryTrust {
+    package var jobs: GrantedAccess.Jobs {
+        GrantedAccess.Jobs(issuer: issuer, repository: repository, branch: branch, environment: environment)
     }
 }

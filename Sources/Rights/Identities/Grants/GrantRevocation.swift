@@ -1,28 +1,56 @@
-/// Records that somebody has removed a grant which a file of `conclave apply` declares, so that no file gives it again.
+/// Records that somebody has removed or narrowed, by hand, a grant that a file of `conclave apply` declares. No file
+/// may then give back any part of what is gone.
 ///
 /// It has a row of its own, written from feature level 11 on, since a repository's role goes with its last grant. It
-/// ends when the grant is given by hand, or when no file declares the grant any more.
+/// ends when the whole grant is given by hand, or when no file would give back a part of it any more.
 package struct GrantRevocation: IdentityRecord {
+    /// The members from feature level 12 on.
+    package struct Details: Codable, Equatable, Sendable {
+        /// What the grant gave before; after several changes, on the laxest terms that it had. Nil for a
+        /// provider, and for a policy that had been edited already.
+        var access: GrantedAccess?
+        /// The unique ID of the role, user or group, which outlasts its name.
+        package var holderID: String?
+        /// Counts the changes by hand, so that a plan cannot forget one that it has not seen.
+        package var revision = 1
+    }
+
+    /// The ``granteeKind`` of a revocation that stands for IAM's deleted provider of CI jobs, or its audience. A new
+    /// grant would create the provider again, for all roles that trust it.
+    package static let providerKind = "provider"
+
     static let kind = RowKind.grantRevocation
     static var table: WritableKeyPath<AccountIdentities, Table<Self>> { \.grantRevocations }
 
     /// A digest of the grantee, the right and the pattern. It omits the file's name and sign-in's issuer, so that a
     /// change of either does not bring the grant back.
     package let id: String
-    /// `team`, `person`, `role`, `user` or `group`.
+    /// `team`, `person`, `role`, `user`, `group` or ``providerKind``.
     package let granteeKind: String
     package let granteeName: String
     /// Describes the grant.
     package let label: String
     /// The ARN of the caller, or `an operator`.
-    package let revokedBy: String
+    package internal(set) var revokedBy = ""
     /// In seconds since 1970.
-    package let revokedAt: Int64
-    /// The names of the files that declared the grant when they were last applied. Never empty.
-    package fileprivate(set) var managedBy: [String]
+    package internal(set) var revokedAt: Int64 = 0
+    /// The names of the files that would have undone it when they were last applied. Empty only for a provider
+    /// that no file has needed yet.
+    package internal(set) var managedBy: [String]
+    package internal(set) var details: Details?
 
     var sortKey: SortKey { SortKey(id) }
     var lookupIDs: [String] { [] }
+
+    /// What the grant gave, if that is known. Without ``details``, only the ``label`` of a grant to people tells.
+    package var access: GrantedAccess? {
+        if let details { return details.access }
+        let words = label.split(separator: " ").dropFirst("the grant of".split(separator: " ").count).map(String.init)
+        guard words.count > 2, let right = SecretGrant.Access(rawValue: words[0]) else { return nil }
+        let pattern = right.takesPattern ? words[2] : "*"
+        guard id == digest([granteeKind, granteeName, right.rawValue, pattern]) else { return nil }
+        return GrantedAccess(right: right, pattern: pattern)
+    }
 
     /// What to tell whoever revokes a grant that this file declares.
     package static func warning(aboutFile name: String) -> String {
@@ -37,6 +65,30 @@ package struct GrantRevocation: IdentityRecord {
     fileprivate static func id(ofPolicy policyName: String, kind: String, holderName: String) -> String {
         digest([kind, holderName.asciiLowercased, policyName])
     }
+
+    fileprivate static func id(ofProvider issuer: String) -> String { digest([providerKind, issuer]) }
+}
+
+extension GrantRevocation {
+    init(of grant: AccessGrant, managedBy files: [String]) {
+        self.init(
+            id: Self.id(of: grant), granteeKind: grant.grantee.kind.rawValue, granteeName: grant.grantee.name,
+            label: grant.label, managedBy: files, details: Details(access: GrantedAccess(grant)))
+    }
+
+    init(of mark: ManagedGrantMark, on holder: any PolicyHolding, giving access: GrantedAccess?) {
+        let kind = type(of: holder).kindName
+        self.init(
+            id: Self.id(ofPolicy: mark.policyName, kind: kind, holderName: holder.name), granteeKind: kind,
+            granteeName: holder.name, label: "the policy \(mark.policyName) of the \(kind) \(holder.name)",
+            managedBy: mark.managedBy, details: Details(access: access, holderID: holder.id))
+    }
+
+    init(ofProvider issuer: String, managedBy files: [String]) {
+        self.init(
+            id: Self.id(ofProvider: issuer), granteeKind: Self.providerKind, granteeName: issuer,
+            label: "the IAM provider \(issuer)", managedBy: files, details: Details())
+    }
 }
 
 extension AccountIdentities {
@@ -50,6 +102,11 @@ extension AccountIdentities {
         revocation(id: GrantRevocation.id(ofPolicy: policyName, kind: holder.kindName, holderName: holder.name))
     }
 
+    /// - Parameter issuer: A ``Policies/Issuer/name``.
+    package func revocation(ofProvider issuer: String) -> GrantRevocation? {
+        revocation(id: GrantRevocation.id(ofProvider: issuer))
+    }
+
     /// Stores the revocation for these files. Without files, it ends.
     package mutating func setManagedBy(_ files: [String], of revocation: GrantRevocation) {
         var changed = revocation
@@ -57,63 +114,25 @@ extension AccountIdentities {
         if files.isEmpty { remove(revocation) } else { put(changed) }
     }
 
-    /// Returns a revocation for each grant of a file that has been removed since `old`, or replaced by a timed one.
-    package func newRevocations(since old: AccountIdentities, by caller: String, at now: Int64) -> [GrantRevocation] {
-        var revocations: [GrantRevocation] = []
-        for key in dirtyKeys {
-            if key.kind == .grant, let grant = old.grants[key.sortKey]?.grant, let files = grant.managedBy,
-                grants[key.sortKey]?.grant.managedBy == nil
-            {
-                revocations.append(
-                    GrantRevocation(
-                        id: GrantRevocation.id(of: grant), granteeKind: grant.grantee.kind.rawValue,
-                        granteeName: grant.grantee.name, label: grant.label, revokedBy: caller, revokedAt: now,
-                        managedBy: files))
-            }
-            // A holder that is gone has been renamed, since IAM deletes none that has policies.
-            guard let before = old.holder(at: key), let after = holder(at: key) else { continue }
-            let kind = type(of: before).kindName
-            for mark in before.managedGrants where !hasPolicy(named: mark.policyName, after) {
-                revocations.append(
-                    GrantRevocation(
-                        id: GrantRevocation.id(ofPolicy: mark.policyName, kind: kind, holderName: before.name),
-                        granteeKind: kind, granteeName: before.name,
-                        label: "the policy \(mark.policyName) of the \(kind) \(before.name)", revokedBy: caller,
-                        revokedAt: now, managedBy: mark.managedBy))
-            }
-        }
-        return revocations
+    /// Returns the role, user or group of a revocation under its present name; nil for other grantees.
+    package func holder(of revocation: GrantRevocation) -> PolicyHolder? {
+        let id = revocation.details?.holderID ?? ""
+        let name = users[id: id]?.name ?? groups[id: id]?.name ?? revocation.granteeName
+        return PolicyHolder(kind: revocation.granteeKind, name: name)
     }
 
-    /// Ends the revocations of the grants that the pending changes give again, without a time limit. Their files manage
-    /// those grants as before, so that a second revocation lasts too.
-    package mutating func liftRevocationsOfRestoredGrants() {
-        guard grantRevocations.count > 0 else { return }
-        for key in dirtyKeys {
-            if key.kind == .grant, let grant = grants[key.sortKey]?.grant, grant.expiresAt == nil,
-                let revocation = revocation(of: grant)
-            {
-                remove(revocation)
-                setManagedBy(revocation.managedBy, ofGrantMatching: grant)
-            }
-            guard var record = holder(at: key) else { continue }
-            for source in sources(of: record) {
-                guard let holder = source.holder, let revocation = revocation(ofPolicy: source.policyName, on: holder)
-                else { continue }
-                remove(revocation)
-                record.managedGrants.removeAll { $0.policyName == source.policyName }
-                record.managedGrants.append(.init(policyName: source.policyName, managedBy: revocation.managedBy))
-                put(record)
+    /// Whether some user gets the policies of both holders.
+    package func haveCommonUser(_ left: PolicyHolder, _ right: PolicyHolder) -> Bool {
+        func isMember(_ user: UserRecord?, of groupNames: String...) -> Bool {
+            groupNames.allSatisfy { name in
+                groups[SortKey(ignoringCase: name)].map { user?.groups.contains($0.id) == true } ?? false
             }
         }
-    }
-
-    private func holder(at key: RowKey) -> (any PolicyHolding)? {
-        switch key.kind {
-        case .user: users[key.sortKey]
-        case .group: groups[key.sortKey]
-        case .role: roles[key.sortKey]
-        default: nil
+        switch (left, right) {
+        case (.user(let user), .group(let group)), (.group(let group), .user(let user)):
+            return isMember(users[SortKey(ignoringCase: user)], of: group)
+        case (.group(let first), .group(let second)): return users.all.contains { isMember($0, of: first, second) }
+        default: return false
         }
     }
 }

@@ -38,7 +38,7 @@ extension AccountIdentities {
     ) {
         let previous = grants[GrantRecord(grant).sortKey]?.grant
         var stored = grant
-        // A file keeps a grant whose terms are edited, and so can revert them. No file manages a timed grant.
+        // A file keeps a grant whose terms are edited, so that it can still prune it. No file manages a timed grant.
         stored.managedBy = grant.expiresAt == nil ? previous?.managedBy : nil
         if let previous {
             let dropsApproval = previous.approval != nil && grant.approval == nil
@@ -109,7 +109,7 @@ extension AccountIdentities {
         }
     }
 
-    private var holders: [any PolicyHolding] { Array(roles.all) + Array(users.all) + Array(groups.all) }
+    var holders: [any PolicyHolding] { Array(roles.all) + Array(users.all) + Array(groups.all) }
 
     /// The policies of the ``grantRole`` that are not among the ``policyGrants``.
     package var grantRolePolicies: [(source: PolicySource, document: String)] {

@@ -29,7 +29,7 @@ final class LogGenerator {
 
     private var generators: [Generator] {
         [
-            generateSuccession,
+            generateSuccession, generateAppliedSections,
             generateAccounts, generateCluster, generateAudit, generateRekeying, generateAccessRequests, generateBackups,
             generateExposure, generateKMS, generateKubernetes, generateNotifications, generateParameters,
             generateProviders, generateSeals, generateSecrets, generateSignIn, generateFunctions, generateRotation,

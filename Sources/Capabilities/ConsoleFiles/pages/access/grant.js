@@ -33,7 +33,7 @@ export function needsFor(kind, arn) {
 
 /** Warns that the file of `conclave apply` must follow a change by hand. */
 export function managedNotice({ ManagedBy }, more) {
-  const advice = h("p", "Change the file too. Until then, ", h("code", "conclave apply"), " fails if the grant is gone.", more);
+  const advice = h("p", "Change the file too. Until then, ", h("code", "conclave apply"), " fails if the grant is gone or gives less.", more);
   return ManagedBy && notice("warn", `A file manages this grant: ${ManagedBy.join(", ")}.`, advice);
 }
 
@@ -75,7 +75,7 @@ function askForGrant(title, holder, patterns, old) {
   draw();
   const accessField = field("Access", access, "A writer can also create and delete these secrets, but cannot change who may read them. An auditor sees the audit trail, all names and who has access, but no value.");
   const content = [holder.element, accessField, patternField, suggestions(pattern, Promise.resolve(patterns)), terms.element, policy];
-  const managed = old && managedNotice(old, " It reverts a change of approval or second factor.");
+  const managed = old && managedNotice(old, " It undoes laxer terms.");
   const ending = old?.Approvers && quiet("A change ends this grant's open requests and approved access.");
   ask({ title, content: [managed, content, ending], label: old ? "Save" : "Grant", change, done });
 }

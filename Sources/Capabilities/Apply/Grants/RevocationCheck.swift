@@ -1,0 +1,176 @@
+internal import Encodings
+internal import IAM
+internal import Identities
+
+/// The rule that no file gives back what somebody has taken by hand.
+///
+/// A declared grant undoes a ``GrantRevocation`` if the two share a caller, a right and a name, and the grants that are
+/// left do not give that shared part on terms as lax.
+struct RevocationCheck {
+    /// Why a declared grant is not applied.
+    struct Conflict {
+        /// The revocations that the grant would undo.
+        var revocationIDs: [String] = []
+        /// Continues the grant's label.
+        let reason: String
+    }
+
+    private let editor: GrantEditor
+    private let revocations: [GrantRevocation]
+    /// Stands in for ``GrantRevocation/access`` where a row of feature level 11 lacks it, by the revocation's ID.
+    private var assumedAccess: [String: GrantedAccess] = [:]
+    /// Whether an issuer's missing provider has been deleted while in use. Finding that out scans the account.
+    private var isProviderDeleted: [String: Bool] = [:]
+
+    init(_ editor: GrantEditor) {
+        self.editor = editor
+        revocations = editor.identities.allRevocations
+    }
+
+    /// A row of feature level 11 has only a digest of a policy's pattern. The file's line for that policy supplies the
+    /// pattern. If the line has gone, any new line for the same holder may have replaced it.
+    init(_ editor: GrantEditor, file: String, declaring grants: [DeclaredGrant]) {
+        self.init(editor)
+        let unknown = revocations.filter { $0.details == nil && $0.access == nil }
+        guard !unknown.isEmpty else { return }
+        for revocation in unknown where revocation.managedBy.contains(file) {
+            assumedAccess[revocation.id] = GrantedAccess(right: .write, pattern: nil)
+        }
+        for grant in grants {
+            if let id = (try? editor.revocation(of: grant))?.id { assumedAccess[id] = try? grant.access }
+        }
+    }
+
+    /// - Parameter grant: A normalized grant.
+    /// - Returns: Nil if the grant gives nothing back.
+    mutating func conflict(of grant: DeclaredGrant) throws -> Conflict? {
+        let providerConflict = try conflict(overProviderOf: grant)
+        guard !revocations.isEmpty else { return providerConflict }
+        let present = try editor.presentGrant(like: grant)
+        guard present != grant else { return providerConflict }
+        let ownID = try editor.revocation(of: grant)?.id
+        let undone = try revocations.filter { try undoes($0, isOwn: $0.id == ownID, grant, replacing: present) }
+        guard let revocation = undone.first(where: { $0.id == ownID }) ?? undone.first else { return providerConflict }
+        return Conflict(
+            revocationIDs: undone.map(\.id) + (providerConflict?.revocationIDs ?? []),
+            reason: Self.reason(why: grant, undoes: revocation, isOwn: revocation.id == ownID, replacing: present))
+    }
+
+    private func undoes(
+        _ revocation: GrantRevocation, isOwn: Bool, _ grant: DeclaredGrant, replacing present: DeclaredGrant?
+    ) throws -> Bool {
+        if isOwn, present == nil { return true }
+        guard try sharesCallers(grant, revocation), let revoked = access(of: revocation) else { return false }
+        // A wider grant of the same grantee is not what the hand has left, and may be the next to be revoked.
+        let own = try present.map { [try $0.access] } ?? []
+        return try grant.access.restores(
+            revoked, beyond: own + remainingGrants(of: revocation, at: grant.issuer).filter(revoked.includesScope))
+    }
+
+    private func access(of revocation: GrantRevocation) -> GrantedAccess? {
+        revocation.access ?? assumedAccess[revocation.id]
+    }
+
+    /// The members of a team are known only to the identity provider, so a team shares callers with nobody else.
+    private func sharesCallers(_ grant: DeclaredGrant, _ revocation: GrantRevocation) throws -> Bool {
+        guard !grant.kind.isForPeople else {
+            return revocation.granteeKind == grant.kind.rawValue
+                && revocation.granteeName.utf8.elementsEqual(grant.name.utf8)
+        }
+        guard let revokedHolder = editor.identities.holder(of: revocation) else { return false }
+        if let jobs = try grant.repositoryTrust()?.jobs, access(of: revocation)?.jobs?.overlaps(jobs) == true {
+            return true
+        }
+        let holder = try editor.holder(of: grant)
+        let names = [revokedHolder.name.lowercased(), revocation.granteeName.lowercased()]
+        return holder.kindName == revokedHolder.kindName && names.contains(holder.name.lowercased())
+            || editor.identities.haveCommonUser(holder, revokedHolder)
+    }
+
+    /// Returns what the grantee of a revocation still has without a time limit.
+    private func remainingGrants(of revocation: GrantRevocation, at issuer: String?) -> [GrantedAccess] {
+        let identities = editor.identities
+        if let kind = AccessGrant.Grantee.Kind(rawValue: revocation.granteeKind) {
+            return identities.grants(to: .init(kind: kind, name: revocation.granteeName), at: issuer ?? "")
+                .filter { $0.expiresAt == nil }.map(GrantedAccess.init)
+        }
+        guard let holder = identities.holder(of: revocation) else { return [] }
+        let trust = holder.kindName == "role" ? editor.storedTrust(ofRole: holder.name) : nil
+        // Nobody can tell which jobs an edited trust policy still admits.
+        guard trust != nil || access(of: revocation)?.jobs == nil else { return [] }
+        return ((try? identities.policyDocuments(of: holder)) ?? []).compactMap { source, document in
+            identities.parseGrant(source.policyName, document).map {
+                var access = GrantedAccess(right: $0.access, pattern: $0.pattern.text)
+                access.terms.repositoryID = trust?.repositoryID
+                return access
+            }
+        }
+    }
+
+    private static func reason(
+        why grant: DeclaredGrant, undoes revocation: GrantRevocation, isOwn: Bool, replacing present: DeclaredGrant?
+    ) -> String {
+        let time = UTCTime(millisecondsSince1970: revocation.revokedAt * 1_000).text.prefix(19)
+        let origin = "by \(revocation.revokedBy) at \(time)Z"
+        let command =
+            present.map(grant.dropsSafeguard) == true
+            ? "'conclave access revoke' and then 'grant'" : "'conclave access grant'"
+        guard isOwn else {
+            return "overlaps \(revocation.label), which was revoked or narrowed \(origin); "
+                + "leave that part out of the file, or give this grant with \(command)"
+        }
+        guard let present else {
+            return "was revoked \(origin); remove it from the file, or give it again with \(command)"
+        }
+        let differences = Field.differences(from: grant.terms, to: present.terms).joined(separator: ", ")
+        return "was narrowed \(origin) (\(differences)); change the file likewise, or give it again with \(command)"
+    }
+
+    /// A new grant would create a deleted provider again, for all roles that trust it.
+    private mutating func conflict(overProviderOf grant: DeclaredGrant) throws -> Conflict? {
+        guard let trust = try grant.repositoryTrust(), !editor.hasProvider(of: trust) else { return nil }
+        let issuer = trust.issuer
+        let revocation = editor.identities.revocation(ofProvider: issuer)
+        isProviderDeleted[issuer] = isProviderDeleted[issuer] ?? (revocation != nil || hasGrants(toJobsOf: issuer))
+        guard isProviderDeleted[issuer] == true else { return nil }
+        return Conflict(
+            revocationIDs: revocation.map { [$0.id] } ?? [],
+            reason: "has lost its IAM provider or audience; restore that with 'conclave access grant', or remove the "
+                + "grant from the file")
+    }
+
+    /// Such grants show a deletion that no revocation records, as before feature level 12.
+    private func hasGrants(toJobsOf issuer: String) -> Bool {
+        editor.identities.policyGrants.contains {
+            $0.source.holderKind == "role" && editor.storedTrust(ofRole: $0.source.holderName)?.issuer == issuer
+        }
+    }
+}
+
+extension DeclaredGrant {
+    var access: GrantedAccess {
+        get throws {
+            var access = GrantedAccess(right: right, pattern: pattern)
+            let approvalTerms = approval.map { approval in
+                AccessGrant.ApprovalTerms(
+                    approvers: approval.teams.map { .team($0) }
+                        + approval.people.map { .init(kind: .person, name: $0) },
+                    maxSeconds: approval.maxSeconds, rotatesAfter: approval.rotateAfter == true,
+                    showsNames: approval.showNames == true)
+            }
+            access.terms = GrantTerms(requiresSecondFactor: requireMfa == true, approval: approvalTerms)
+            access.terms.repositoryID = repositoryId
+            access.jobs = try repositoryTrust()?.jobs
+            return access
+        }
+    }
+
+    /// Whether this grant gives the same grantee everything that the other does.
+    func includes(_ other: DeclaredGrant, ignoringTerms: Bool) -> Bool {
+        guard kind == other.kind, name == other.name, issuer == other.issuer,
+            [nil, other.branch].contains(branch), [nil, other.environment].contains(environment),
+            let own = try? access, let others = try? other.access
+        else { return false }
+        return own.includesScope(of: others) && (ignoringTerms || own.terms.includes(others.terms))
+    }
+}

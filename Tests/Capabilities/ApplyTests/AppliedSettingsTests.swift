@@ -1,0 +1,69 @@
+import ByteCodec
+import SignIn
+import Testing
+
+@testable import Apply
+
+/// No file gives back what somebody has taken from sign-in or the providers by hand.
+struct AppliedSettingsTests {
+    private static func section(_ key: String) -> String {
+        ModelCluster.signInSection.replacing("mfa-amr: otp", with: key)
+    }
+
+    private var cluster: ModelCluster
+
+    init() throws { cluster = try ModelCluster() }
+
+    private mutating func enableByHand(_ section: String) throws {
+        cluster.node.signIn = try ApplyFile("name: a\n" + section, path: "f").signIn
+    }
+
+    @Test(arguments: [
+        ("mfa-amr: [otp, pwd]", "mfa-amr: otp"), ("mfa-acr: [a, b]", "mfa-acr: a"), ("scope: [a, b]", "scope: a"),
+        ("userinfo: true", "userinfo: false"), ("session-limit: 8h", "session-limit: 1h"),
+        ("groups-claim: a", "groups-claim: b"), ("name-claim: a", "name-claim: b"),
+    ])
+    mutating func `narrowed sign-in is drift until the file agrees`(declared: String, left: String) throws {
+        try cluster.apply(Self.section(declared))
+        try enableByHand(Self.section(left))
+        for _ in 0..<2 {
+            let plan = try cluster.apply(Self.section(declared))
+            #expect(plan.actions == [] && plan.unappliedSettingCount == 1)
+        }
+        #expect(try !cluster.apply(Self.section(left)).hasDifferences)
+        #expect(try cluster.apply(Self.section(declared)).actions == [.change])
+    }
+
+    @Test mutating func `a laxer setting is changed back, and the file may add what nobody took`() throws {
+        try enableByHand(Self.section("mfa-amr: [otp, pwd], session-limit: 24h"))
+        #expect(try cluster.apply(ModelCluster.signInSection).actions == [.change])
+        try enableByHand(Self.section("userinfo: false"))
+        #expect(try cluster.apply(Self.section("mfa-amr: hwk")).actions == [.change])
+    }
+
+    @Test(arguments: [true, false]) mutating func `stopped sign-in stays stopped`(isDisabled: Bool) throws {
+        cluster.node.providers = []
+        if isDisabled { cluster.node.signIn = nil }
+        let plan = try cluster.apply(Self.section("session-limit: 1h"))
+        #expect(plan.actions == [] && plan.unappliedSettingCount == 1)
+    }
+
+    @Test mutating func `a removed provider waits until every file has dropped it`() throws {
+        let text = #"providers: [{issuer: "https://ci.example"}]"#
+        cluster.node.applied?.providers["main"] = ["ci.example"]
+        for name in ["main", "renamed"] {
+            #expect(try cluster.apply(text, name: name).unappliedSettingCount == 1)
+            try cluster.apply(text, name: "renamed")
+            try cluster.apply("providers: []")
+        }
+        try cluster.apply("providers: []", name: "renamed")
+        #expect(try cluster.plan(text).actions == [.add])
+    }
+
+    @Test func `the stored bytes are fixed`() throws {
+        var bytes: [UInt8] = []
+        try AppliedSettings.Update.providers(names: [], file: "f").command().write(to: &bytes)
+        #expect(bytes == [59, 11] + Array("providers/f".utf8) + [0])
+        #expect(AppliedSection(json: "[]").encoded == [1, 2, 0x5B, 0x5D])
+    }
+}
