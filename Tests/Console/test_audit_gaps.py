@@ -53,7 +53,7 @@ def test_pages_name_the_region_that_has_served_a_secret(window, tmp_path, reques
     regions.create_replicated("db", "x")
     limited = user(node, "cloudtrail:LookupEvents", "secretsmanager:*").credentials
     console = window(node).load().sign_in()
-    console.load("audit", secret="db", since="30d").assert_text("CreateSecret")
+    console.load("audit", secret="db", since="30d").assert_text("Export CSV", "matches")
     console.assert_no_text(WARNING)
 
     regions.away.client().get_secret_value(SecretId="db")

@@ -6,6 +6,8 @@ import re
 
 import pytest
 
+from support.audit import AUDITED
+from support.cluster import Cluster
 from support.failover_calls import create, error_of, populate, promote, wait_for_replicas
 from support.keys import new_account_root
 from support.marks import LONG
@@ -210,3 +212,22 @@ def test_a_standby_of_the_last_release_is_a_gap_and_still_gets_changes(make_regi
     for run in (on_node(regions.away), as_root(regions.away)):
         for words in ((*USAGE, "db"), ("access", "who-can", "d*")):
             assert run(*words).returncode == 0
+
+
+def test_every_node_reaches_the_other_region_also_after_an_election(tmp_path, request, make_regions):
+    regions = make_regions(names=("ap-south-1", AWAY))
+    cluster = Cluster(tmp_path / "cluster", options=AUDITED)
+    request.addfinalizer(cluster.end)
+    leader, followers = cluster.start(3).leader_and_others()
+    regions.pair(leader, regions.away)
+    leader.client().create_secret(Name="db", SecretString="1", AddReplicaRegions=[{"Region": AWAY}])
+    regions.wait_until_delivered(leader)
+    for node in cluster.nodes:
+        assert not gaps(node, *USAGE, "db")
+
+    regions.away.client().get_secret_value(SecretId="db")
+    for node in cluster.nodes:
+        assert gaps(node, *USAGE, "db") == {AWAY: "it has served such calls"}
+    leader.kill()
+    for node in followers:
+        wait_for(lambda node=node: "has served" in gaps(node, *USAGE, "db")[AWAY], ARRIVES_SECONDS, "a new link")

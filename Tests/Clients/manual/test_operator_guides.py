@@ -15,6 +15,7 @@ from support.keys import SHORT
 from support.manual import Terminal
 from support.marks import LONG
 from support.notifications import running_receiver
+from support.regions import Regions
 from support.runner import running_runner
 from support.sign_in import ScriptedProvider, enable
 from support.snapshots import schedule
@@ -55,12 +56,17 @@ def terminal(server, tmp_path):
     return made
 
 
-@checks_transcripts("docs/run/offboard.md", "docs/run/sign-in.md#end-sessions", "docs/run/audit.md")
+@checks_transcripts(
+    "docs/run/offboard.md",
+    "docs/run/sign-in.md#end-sessions",
+    "docs/run/audit.md#find-records",
+    "docs/run/audit.md#when-records-are-missing",
+)
 def test_a_person_is_found_in_the_trail_and_offboarded(server, provider, terminal, tmp_path):
     access(server, "grant", "--person", "alice@example.org", "--write", "dev/shop/*")
     alice, _ = (Person(server, provider, "shop", email=f"{name}@example.org") for name in ("alice", "bob"))
     assert [alice.read(name) for name in ("prod/shop/db", "prod/shop/API_KEY")] == ["ok"] * 2
-    search, search_with_gap = steps("docs/run/audit.md")
+    search, search_with_gap, _ = steps("docs/run/audit.md")
     check(terminal, search, retry_seconds=SECONDS)
 
     offboard, rotate, offboard_with_gap = steps("docs/run/offboard.md")
@@ -74,6 +80,17 @@ def test_a_person_is_found_in_the_trail_and_offboarded(server, provider, termina
     check(terminal, offboard_with_gap, status=2, retry_seconds=SECONDS)
     for step in steps("docs/run/sign-in.md#end-sessions"):
         check(terminal, step)
+
+
+@checks_transcripts("docs/run/audit.md#in-several-regions")
+def test_a_read_in_another_region_is_named(tmp_path, request):
+    regions = Regions(tmp_path, options=("--audit", "true"))
+    request.addfinalizer(regions.end)
+    regions.create_replicated("prod/shop/db", "first-value")
+    regions.away.client().get_secret_value(SecretId="prod/shop/db")
+    variables = {k: v for k, v in regions.home.client_environment().items() if k.startswith("AWS_")}
+    (step,) = steps("docs/run/audit.md#in-several-regions")
+    check(Terminal(tmp_path / "home", **variables), step.varying(ARN_SUFFIX), status=2)
 
 
 @checks_transcripts("docs/run/sign-in.md#sign-in-and-identity-providers")

@@ -275,7 +275,7 @@ def test_superseded_cluster_sends_its_clients_on_and_is_reported(standby: Region
     assert client_command(original, "secret", "get", "prod/db", "--endpoint-url", both).stdout.strip() == "new"
 
     assert_kms_works(original, key)
-    assert "late/db" in client_command(original, "audit", "export", "--since", "1h").stdout
+    assert "late/db" in client_command(original, "audit", "export").stdout
     copy_secret(original, successor, "late/", "late/")
     assert secret_value(successor, "late/db") == "only here"
 

@@ -116,7 +116,7 @@ def test_returning_original_is_fenced_and_can_take_over_again(scene: Scene, dial
     assert "has accepted a successor" in refusal(original, "rotation", "resume")
     scene.away.kill()
     assert "stays superseded" in refusal(original, "rotation", "resume")
-    assert "SuccessionDeclared" not in command_output(original, "audit", "search", "--since", "1h")
+    assert "SuccessionDeclared" not in command_output(original, "audit", "export")
     scene.away.start()
 
     command_output(scene.away, *override(finding["text"]))
