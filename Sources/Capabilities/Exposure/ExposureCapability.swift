@@ -10,7 +10,7 @@ package struct ExposureCapability: SimpleCapability {
     package static var stateDescription: StateDescription {
         StateDescription(
             commands: [UnrotatedValueCommand.self, PutLoginHolders.self], tables: [.unrotatedValues],
-            rows: [UnrotatedValue.self, LoginHolders.self],
+            rows: [UnrotatedValue.self, LoginHolders.self], observers: [MissedApprovalsObserver()],
             salvage: {
                 $0.reportLostRows(
                     of: $0.store.tables[.unrotatedValues], content: "findings of values that were not rotated")

@@ -65,6 +65,8 @@ READERS = {
     "RegionGapFinder.swift": "the pairings and replicas of a period, in test_region_gaps.py",
     "RegionTrails.swift": "another region's question, here and in test_region_gaps.py",
     "RequestActivity.swift": "falls back to all that the request covered; see Tests/Clients/exposure",
+    "RotationAfterAccess.swift": "only adds to what RequestActivity.swift has found",
+    "LostRights.swift": "falls back to every lost grant; see Tests/Clients/exposure/test_lost_rights.py",
     # The console's pages are in Tests/Console/test_audit_gaps.py.
     "audit/activity.js": "the Audit page and the Activity tab",
     "audit/counts.js": "the Audit page",

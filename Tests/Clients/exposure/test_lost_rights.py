@@ -11,13 +11,14 @@ from contextlib import ExitStack, contextmanager
 import pytest
 
 from support.admin import admin_json
-from support.audit import AUDITED, records
+from support.audit import records, wait_for_records
 from support.cluster import Cluster
+from support.copies import OldSnapshot, command_output
 from support.databases import Database, PostgreSQL
 from support.exposure import offboard, provider, version_count  # noqa: F401
 from support.findings import findings_with_code
 from support.functions import command
-from support.grants import OnRequest, access, call
+from support.grants import OnRequest, Person, access, call
 from support.keys import SHORT
 from support.lost_rights import KEPT, LOSSES, Change, approved, grantee, revoke
 from support.marks import LONG
@@ -41,12 +42,14 @@ def database() -> Iterator[Database]:
 
 @contextmanager
 def node_with_sign_in(folder, provider, is_audited: bool = True) -> Iterator[Node]:
-    node = Node(folder, options=(*AUDITED, *SHORT))
+    folder.mkdir(exist_ok=True)
+    node = Node(folder, options=SHORT)
     try:
         node.init()
         enable(node.start(), provider)
         if not is_audited:
             admin_json(node, "audit", "disable")
+            wait_for_records(node, "StopLogging")
         yield node
     finally:
         node.end()
@@ -124,21 +127,25 @@ def test_every_loss_rotates_once_and_no_other_change_does(server, provider, data
 
 @LONG
 def test_without_a_trail_the_loss_of_any_grant_rotates(provider, database, tmp_path):
-    with node_with_sign_in(tmp_path, provider, is_audited=False) as node, runner_for(node, database):
-        lost, requested, untouched = new_logins(node, database, "lost", "requested", "untouched")
-        person, other = grantee(node, provider, lost), grantee(node, provider, untouched)
-        requester, request = approved(node, provider, requested)
-        with Session(database, read_login(other.sm, untouched)) as kept:
-            with Session(database, read_login(requester.sm, requested)) as session:
-                access(node, "end", request)
-                assert "counts as read" in wait_for_request(node, request)["RotationNote"] and not session.is_open()
-            with Session(database, read_login(person.sm, lost)) as session:
-                # The new leader has only the stored holders to tell it of the revocation.
-                revoke(node, "person", person.email, lost)
-                node.kill()
-                node.start()
-                wait_until_closed({"lost": session})
-            assert kept.is_open()
+    with node_with_sign_in(tmp_path, provider, is_audited=False) as node, ExitStack() as stack:
+        with runner_for(node, database):
+            lost, requested, untouched = new_logins(node, database, "lost", "requested", "untouched")
+            person, other = grantee(node, provider, lost), grantee(node, provider, untouched)
+            requester, request = approved(node, provider, requested)
+            sessions = [
+                stack.enter_context(Session(database, read_login(reader.sm, secret)))
+                for reader, secret in ((requester, requested), (person, lost), (other, untouched))
+            ]
+            access(node, "end", request)
+            note = wait_for_request(node, request)["RotationNote"]
+        assert note.endswith("counts as read.") and [each.is_open() for each in sessions] == [False, True, True]
+        assert len(call(node, None, "ListAccessRequests", IncludeEnded=True)["Requests"]) == 1
+        # The new leader has only the stored holders to tell it of the revocation.
+        revoke(node, "person", person.email, lost)
+        node.kill()
+        with runner_for(node.start(), database):
+            wait_until_closed({"lost": sessions[1]})
+        assert sessions[2].is_open()
 
 
 @LONG
@@ -184,6 +191,28 @@ def test_offboarding_rotates_the_granted_login_that_no_record_shows(provider, da
             assert "no record" in offboard(node, person.email, "--dry-run").stdout
             done = offboard(node, person.email, "--rotate")
             assert f"Rotated:\n  {secret}\n" in done.stdout and not session.is_open(), done
+            assert "partly-changed" not in done.stdout
+
+
+@LONG
+def test_restore_ends_an_approval_that_the_backup_lacks(provider, database, tmp_path):
+    with node_with_sign_in(tmp_path / "original", provider) as node, ExitStack() as stack:
+        with runner_for(node, database):
+            requested, standing = new_logins(node, database, "requested", "standing")
+            approvers = new_name("approvers")
+            person = grantee(node, provider, requested, Approvers=approvers)
+            kept = stack.enter_context(Session(database, read_login(grantee(node, provider, standing).sm, standing)))
+            # The rotation after another loss shows that the leader has seen these grants.
+            check_changes(node, provider, database, {"first": LOSSES["grant_to_user_is_revoked"]}, {})
+        snapshot = OldSnapshot(node, tmp_path / "saved")
+        stack.callback(snapshot.end)
+        Person(node, provider, approvers).approve(person.request(requested))
+        session = stack.enter_context(Session(database, read_login(person.sm, requested)))
+        copy = snapshot.restore(None, *SHORT).start()
+        with runner_for(copy, database):
+            command_output(copy, "rotation", "resume")
+            wait_until_closed({"requested": session})
+        assert kept.is_open()
 
 
 @LONG

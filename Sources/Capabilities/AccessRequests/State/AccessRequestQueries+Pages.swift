@@ -58,7 +58,7 @@ private enum RequestsByCreation: RowGroup {
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws -> [Self: Timestamp]
     {
-        guard let request = try store.get(RowKey<AccessRequestRecord>(stored: key), in: txn) else { return [:] }
+        guard let request = try store.accessRequests.request(atRow: key, in: txn) else { return [:] }
         var groups = [Self.all(request.account): request.createdAt]
         if request.isOpen { groups[.open(request.account)] = request.createdAt }
         return groups

@@ -49,6 +49,12 @@ package struct AccessRequestQueries: Sendable {
         return try store.get(AccessRequestRecord.key(isOpen: false, account, id), in: txn)
     }
 
+    /// Returns nil for the table's other rows.
+    func request(atRow key: [UInt8], in txn: borrowing ReadTransaction) throws -> AccessRequestRecord? {
+        guard AccessRequestRecord.ownPrefixes.contains(where: key.starts) else { return nil }
+        return try store.get(RowKey<AccessRequestRecord>(stored: key), in: txn)
+    }
+
     /// Returns the limit that another open request of a person would exceed, if any.
     func openRequestLimitFailure(idPrefix: String, in account: AccountID, _ txn: borrowing some Transaction & ~Copyable)
         throws -> AccessRequestFailure?
@@ -83,9 +89,7 @@ private enum EndedRequests: RowGroup {
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws -> [Self: Timestamp]
     {
-        guard key.starts(with: AccessRequestRecord.key(isOpen: false, nil).bytes),
-            let request = try store.get(RowKey<AccessRequestRecord>(stored: key), in: txn),
-            let endedAt = request.endedAt
+        guard let request = try store.accessRequests.request(atRow: key, in: txn), let endedAt = request.endedAt
         else { return [:] }
         return request.removableAt.map { [.removable: $0] } ?? [.awaitingRotation: endedAt]
     }

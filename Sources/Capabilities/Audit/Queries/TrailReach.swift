@@ -40,10 +40,6 @@ package struct TrailReach: Sendable {
 
     /// When the last gap ends; nil if the trail covers the cluster's whole life.
     package var gapsEnd: Timestamp? { gaps.map(\.end).max().map { Timestamp(millisecondsSince1970: $0) } }
-    /// When the cluster was last restored from a backup.
-    package var restoredAt: Timestamp? {
-        gaps.filter { $0.cause == .restored }.map(\.end).max().map { Timestamp(millisecondsSince1970: $0) }
-    }
     /// The time from which every node has its records; nil if no node has any.
     package var start: Timestamp? { gapsEnd ?? oldestRecordTime.map { Timestamp(millisecondsSince1970: $0) } }
 

@@ -25,7 +25,8 @@ private struct BackupsObserver: SealObserver {
             if try transition.store.backups.record(in: txn).schedule != nil {
                 _ = try transition.execute(BackupCommand.startSeries, in: &txn)
             }
-        case .accountWillChange, .accountChanged, .unusedTokensRevoked, .refounded, .reverted, .superseded, .rejoined:
+        case .accountWillChange, .accountChanged, .unusedTokensRevoked, .refounded, .reverted, .superseded, .rejoined,
+            .promoted:
             break
         }
     }

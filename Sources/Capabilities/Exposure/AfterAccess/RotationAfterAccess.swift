@@ -2,6 +2,7 @@ internal import API
 internal import AccessRequests
 internal import Audit
 internal import Identities
+internal import LMDB
 internal import Logging
 internal import Operator
 internal import Processes
@@ -141,10 +142,12 @@ struct RotationAfterAccess: LeaderTask {
         do {
             (loginKind, rotatability, exposed) = try await runBlocking { [services] in
                 let exposure = services.state.store.exposure
-                let loginKind = try exposure.loginKind(of: arn)
+                let login = try exposure.store.environment.read { txn in try exposure.login(arn, in: txn) }
+                let loginKind = login?.kind
                 var accessed = accessed
-                // While the access lasted, a writer could have finished a rotation without its steps.
-                if loginKind == .personal, let end = request.endedAt {
+                // While the access lasted, a writer could have finished a rotation without its steps. Nobody can
+                // write a replica.
+                if loginKind == .personal, login?.record.primaryRegion == nil, let end = request.endedAt {
                     accessed.lastAccessedAt = max(accessed.lastAccessedAt, end)
                 }
                 // The rotation is read first: if it ends in between, the value is already the new one.

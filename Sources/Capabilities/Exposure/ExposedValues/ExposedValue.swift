@@ -120,7 +120,11 @@ extension ExposureQueries {
         let login = try openPersonalLogin(arn, accessed)
         var history = try valueHistory(of: arn)
         if let key = secretKey(of: arn) { history?.logins = try store.rotations.loginHistory(of: key) }
-        let value = history.flatMap { ExposedValue(accessed, of: $0, comparesValues: comparesValues) }
+        var value = history.flatMap { ExposedValue(accessed, of: $0, comparesValues: comparesValues) }
+        // The first version of a personal login has only its user name, which every later one repeats.
+        if value?.state == .partlyChanged, accessed.versionIDs.isEmpty, try loginKind(of: arn) == .personal {
+            value = nil
+        }
         return [value, login].compactMap { $0 }.min { $0.state < $1.state }
     }
 

@@ -16,11 +16,19 @@ struct LoginHolders: Equatable, Sendable {
     private static let format: UInt8 = 1
 
     let arn: String
-    /// Sorted texts such as "the team dba". Without any, there is no row.
+    /// Sorted texts such as "a grant to the team dba". Without any, there is no row.
     let names: [String]
 }
 
 extension LoginHolders {
+    /// The beginnings of names. `apply` reads them, so a change needs a feature level.
+    fileprivate static let grantPrefix = "a grant to "
+    fileprivate static let standingPrefix = "a standing grant to "
+
+    fileprivate var includeGrantOnRequest: Bool {
+        names.count { $0.hasPrefix(Self.grantPrefix) } > names.count { $0.hasPrefix(Self.standingPrefix) }
+    }
+
     init(of arn: String, _ names: Set<String>) {
         self.init(arn: arn, names: Array(names.sorted().prefix(Self.nameCountMax)))
     }
@@ -110,15 +118,34 @@ struct ReadGrants: Sendable {
             Grant(grantee: grantee, needsApproval: needsApproval, pattern: pattern, prefix: pattern?.prefix ?? ""))
     }
 
-    private func covering(_ login: PersonalLogin) -> [Grant] {
-        grants.filter { login.name.hasPrefix($0.prefix) && $0.pattern?.matches(login.name) != false }
-    }
-
-    /// Returns the ``LoginHolders/names``. A standing grant also gives the name of one on request, so that a new need
-    /// for approval is a loss, and its end is none.
+    /// Returns the ``LoginHolders/names``. A standing grant gives a second name, so that a new need for approval is a
+    /// loss, and its end is none.
     func holders(of login: PersonalLogin) -> Set<String> {
-        Set(covering(login).flatMap { ["\($0.grantee), on request"] + ($0.needsApproval ? [] : [$0.grantee]) })
+        let covering = grants.filter { login.name.hasPrefix($0.prefix) && $0.pattern?.matches(login.name) != false }
+        return Set(
+            covering.flatMap {
+                [LoginHolders.grantPrefix + $0.grantee]
+                    + ($0.needsApproval ? [] : [LoginHolders.standingPrefix + $0.grantee])
+            })
+    }
+}
+
+/// Adds a holder to each login that can be requested, when the cluster may have missed approvals. They do not count
+/// any more, so the leader finds that holder gone.
+struct MissedApprovalsObserver: StateObserver {
+    func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+        let cause: String
+        switch event {
+        case .refounded(let isRestored): cause = isRestored ? "restore" : "recovery"
+        case .reverted: cause = "revert"
+        case .promoted: cause = "promotion"
+        default: return
+        }
+        for holders in try transition.store.rows(LoginHolders.all, in: txn) where holders.includeGrantOnRequest {
+            let row = LoginHolders(of: holders.arn, Set(holders.names + ["a former approval, from before a \(cause),"]))
+            try transition.put(row, at: LoginHolders.key(of: row.arn), in: &txn)
+        }
     }
 
-    func isRequestable(_ login: PersonalLogin) -> Bool { covering(login).contains(where: \.needsApproval) }
+    func separateFromOriginal(_ store: StateStore, in txn: inout WriteTransaction) throws {}
 }

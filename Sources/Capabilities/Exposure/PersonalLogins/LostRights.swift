@@ -4,7 +4,6 @@ internal import Audit
 internal import LMDB
 internal import Operator
 internal import Processes
-internal import Replicas
 internal import Rotation
 internal import Secrets
 internal import SignIn
@@ -45,9 +44,9 @@ struct LostRights: Sendable {
         on node: NodeContext, _ services: Services
     ) async throws -> Result {
         let (store, now) = (node.store, services.now())
-        let (grants, holders) = try await runBlocking {
+        let holders = try await runBlocking {
             let grants = ReadGrants(of: account.identities, at: now)
-            return (grants, try logins.map { (grants.holders(of: $0), try store.get(LoginHolders.key(of: $0.arn))) })
+            return try logins.map { (grants.holders(of: $0), try store.get(LoginHolders.key(of: $0.arn))) }
         }
         let earlier = exchange(&goneSince, with: [:])
         for (login, (current, stored)) in zip(logins, holders) {
@@ -58,13 +57,9 @@ struct LostRights: Sendable {
         }
         var scanner = try await TrailScanner(on: node, for: .operator)
         let gap = try await readTrail(of: logins, at: now, from: &scanner, store)
-        let restoredAt = await scanner.reach().restoredAt
         try await services.stateHandle.catchUpUnlessStalled()
         var result = Result()
-        result.lost = try await runBlocking { [self] in
-            try unapprovedSinceRecovery(logins.filter(grants.isRequestable), restoredAt: restoredAt, at: now, store)
-                .merging(try readersWithoutRight(to: logins, at: now, services)) { $1 }
-        }
+        result.lost = try await runBlocking { [self] in try readersWithoutRight(to: logins, at: now, services) }
         for (login, (current, stored)) in zip(logins, holders) {
             // A replica keeps the names, in case its primary is lost before it has rotated.
             if gap == nil, login.record.primaryRegion == nil { goneSince[login.arn] = nil }
@@ -73,7 +68,7 @@ struct LostRights: Sendable {
                 let last = gone.values.max(), !gap.isRetryable || now >= first.adding(milliseconds: graceMilliseconds)
             {
                 result.lost[login.arn] = LostRight(
-                    name: "Somebody with the grant to \(name),", accessed: .anything(until: last), noticedAt: first,
+                    name: "Somebody with \(name)", accessed: .anything(until: last), noticedAt: first,
                     isRecorded: false)
             }
             let row = LoginHolders(of: login.arn, current.union(gone.keys))
@@ -128,26 +123,6 @@ struct LostRights: Sendable {
                 }
                 lost[login.arn] = LostRight(name: reader.name, accessed: accessed, noticedAt: now)
             }
-        }
-        return lost
-    }
-
-    /// A promotion or a restore ends approvals of which this cluster knows nothing.
-    private func unapprovedSinceRecovery(
-        _ logins: [PersonalLogin], restoredAt: Timestamp?, at now: Timestamp, _ store: StateStore
-    ) throws -> [String: LostRight] {
-        let promotedAt = try store.replicas.regions().compactMap(\.lastPromotion?.at).max()
-        var lost: [String: LostRight] = [:]
-        for login in logins where (promotedAt ?? restoredAt) != nil {
-            let isReplicated = try store.environment.read { txn in
-                try store.replicas.replication(of: login.record.number, in: txn) != nil
-            }
-            guard let time = [restoredAt, isReplicated ? promotedAt : nil].compactMap({ $0 }).max(),
-                login.lastRotatedAt.map({ $0 < time }) == true
-            else { continue }
-            lost[login.arn] = LostRight(
-                name: "Somebody with an approval from before the \(time == restoredAt ? "restore" : "promotion")",
-                accessed: .anything(until: time), noticedAt: now, isRecorded: false)
         }
         return lost
     }

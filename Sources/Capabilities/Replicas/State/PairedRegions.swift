@@ -18,7 +18,7 @@ struct PairedRegions: PairedClusterRegistry {
             try transition.resetRegionHistories(isRestored: true, in: &txn)
             try transition.moveAccountVersionsPastFork(in: &txn)
         case .superseded: try transition.leaveRegions(in: &txn)
-        case .restored, .rejoined: break
+        case .restored, .rejoined, .promoted: break
         case .unusedTokensRevoked:
             for token in try transition.store.rows(RegionTokenRecord.all, in: txn) where token.clusterID == nil {
                 try transition.delete(token.rowKey, in: &txn)

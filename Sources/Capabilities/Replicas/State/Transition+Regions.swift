@@ -159,6 +159,7 @@ extension Transition {
         try stopExpectingClaims(from: name, in: &txn)
         try takeOverAccounts(from: name, promotionEpoch: epoch, in: &txn)
         try adoptStandbyRules(of: name, in: &txn)
+        if mutation.level >= .v0_13 { try notifyObservers(.promoted, in: &txn) }
         return .done
     }
 

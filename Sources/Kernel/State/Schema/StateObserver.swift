@@ -21,6 +21,8 @@ package enum StateEvent: Sendable {
     /// The cluster has begun to follow a region that took over from it, and has missed what happened there meanwhile.
     /// Since ``FeatureLevel/v0_13``.
     case rejoined
+    /// The cluster takes over from a region that is lost. Since ``FeatureLevel/v0_13``.
+    case promoted
 }
 
 /// Keeps a capability's rows consistent with the kernel's.
