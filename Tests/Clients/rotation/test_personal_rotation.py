@@ -17,13 +17,13 @@ from support.runner import running_runner
 from support.session_activities import SESSION_SERVERS, BusySessions, database_with_stored_code, hides_logins
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
+pytestmark = pytest.mark.about("rotation", "runner")
 
 MAY_REMAIN = "open sessions may remain: "
 only_postgresql = pytest.mark.parametrize("database", [PostgreSQL], indirect=True)
 
 
-@pytest.fixture(scope="module", params=SESSION_SERVERS)
+@pytest.fixture(scope="module")
 def database(request: pytest.FixtureRequest) -> Iterator[Database]:
     with database_with_stored_code(request.param) as started:
         yield started
@@ -48,6 +48,11 @@ def succeed(node: Node, *arguments: str) -> str:
     return done.stdout + done.stderr
 
 
+@pytest.mark.parametrize(
+    "database",
+    [pytest.param(*s.values, id=s.id, marks=[*s.marks, *[LONG] * (s.id != "mariadb")]) for s in SESSION_SERVERS],
+    indirect=True,
+)
 def test_secret_rotate_ends_every_activity_or_says_that_it_may_remain(own_node, database, secret):
     with runner_for(own_node, database), BusySessions(database, read_login(own_node.client(), secret)) as sessions:
         output = succeed(own_node, "secret", "rotate", secret)
@@ -59,6 +64,7 @@ def test_secret_rotate_ends_every_activity_or_says_that_it_may_remain(own_node, 
     assert database.accepts(read_login(own_node.client(), secret))
 
 
+@LONG
 @only_postgresql
 def test_notes_of_every_step_and_the_evidence_outlast_later_checks(own_node, database, secret):
     client = own_node.client()
@@ -83,6 +89,7 @@ def test_notes_of_every_step_and_the_evidence_outlast_later_checks(own_node, dat
         assert "session" not in output
 
 
+@LONG
 @only_postgresql
 def test_runner_of_the_last_release_brings_no_evidence(own_node, database, secret, monkeypatch):
     with monkeypatch.context() as patch:
@@ -95,6 +102,7 @@ def test_runner_of_the_last_release_brings_no_evidence(own_node, database, secre
         assert "Note" not in succeed(own_node, "secret", "rotate", secret)
 
 
+@LONG
 @only_postgresql
 def test_rotation_never_sets_a_password_that_a_writer_has_chosen(own_node, database, secret):
     client = own_node.client()
