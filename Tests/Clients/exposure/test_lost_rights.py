@@ -17,8 +17,8 @@ from support.copies import OldSnapshot, command_output
 from support.databases import Database, PostgreSQL
 from support.exposure import offboard, provider, version_count  # noqa: F401
 from support.findings import findings_with_code
-from support.functions import command
-from support.grants import OnRequest, Person, access, call
+from support.functions import command, wait_for_event
+from support.grants import OnRequest, Person, access, call, put_grant
 from support.keys import SHORT
 from support.lost_rights import KEPT, LOSSES, Change, approved, grantee, revoke
 from support.marks import LONG
@@ -149,6 +149,46 @@ def test_without_a_trail_the_loss_of_any_grant_rotates(provider, database, tmp_p
 
 
 @LONG
+def test_gap_in_the_trail_rotates_only_the_logins_that_it_concerns(provider, database, tmp_path):
+    with node_with_sign_in(tmp_path, provider) as node, runner_for(node, database), ExitStack() as stack:
+        administrator = new_name("team")
+        put_grant(node, Team=administrator, Right="admin")
+        (older,) = new_logins(node, database, "older")
+        admin_json(node, "audit", "disable")
+        wait_for_records(node, "StopLogging")
+        admin_json(node, "audit", "enable")
+        wait_for(lambda: len(records(node, "--action", "StartLogging")) == 2, SECONDS, "the switch")
+        (newer,) = new_logins(node, database, "newer")
+        old, new = (stack.enter_context(Session(database, read_login(node.client(), name))) for name in (older, newer))
+        # The rotation after another loss shows that the leader has seen both logins.
+        check_changes(node, provider, database, {"first": LOSSES["grant_to_user_is_revoked"]}, {})
+        access(node, "revoke", "--team", administrator, "--admin")
+        wait_until_closed({"older": old})
+        wait_for(lambda: version_count(node, older) == 3, SECONDS, "the new version")
+        assert new.is_open() and version_count(node, newer) == 2
+
+
+@LONG
+def test_label_that_is_moved_by_hand_ends_no_access(server, provider, database):
+    client = server.client()
+    with runner_for(server, database):
+        (secret,) = new_logins(server, database, "person")
+        person = grantee(server, provider, secret)
+        current = client.get_secret_value(SecretId=secret)["VersionId"]
+        login = read_login(person.sm, secret)
+        with database.stopped():
+            pending = client.rotate_secret(SecretId=secret)["VersionId"]
+            wait_for_event(server, secret, pending, "stepFailed")
+            client.update_secret_version_stage(
+                SecretId=secret, VersionStage="AWSCURRENT", MoveToVersionId=pending, RemoveFromVersionId=current
+            )
+            assert wait_for_event(server, secret, pending, "abandoned", "succeeded")["Kind"] == "abandoned"
+        with Session(database, login) as session:
+            revoke(server, "person", person.email, secret)
+            wait_until_closed({"person": session})
+
+
+@LONG
 def test_lost_right_is_a_finding_until_the_login_is_rotated(server, provider, database):
     with runner_for(server, database):
         (secret,) = new_logins(server, database, "person")
@@ -158,7 +198,7 @@ def test_lost_right_is_a_finding_until_the_login_is_rotated(server, provider, da
         report = " ".join(offboard(server, person.email).stdout.split())
         assert "rotates by itself; --rotate waits for that" in report
         (finding,) = wait_for(lambda: findings_with_code(server, FINDING, arn), SECONDS, "the finding", every=0.5)
-        assert f"{person.email} can still use the database, although their right" in finding["text"]
+        assert f"{person.email} may still use the database, although their right" in finding["text"]
         assert "No rotation has ended a revoked access" in command(server, "secret", "delete", secret).stderr
         with runner_for(server, database):
             wait_for(lambda: not findings_with_code(server, FINDING, arn), SECONDS, "its end", every=0.5)

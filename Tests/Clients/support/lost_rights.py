@@ -5,14 +5,14 @@ Each is a generator. It gives the right and yields a client that has it; resumed
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from support.exposure import derived_session, offboard
+from support.functions import policy
 from support.grants import GrantedUser, Person, access, call, put_grant
 from support.identities import client_with_credentials, document
-from support.node import Node, new_name
+from support.node import ACCOUNT, Node, new_name
 from support.sign_in import ScriptedProvider
 
 Change = Callable[[Node, ScriptedProvider, str], Iterator[Any]]
@@ -44,6 +44,18 @@ def approved(node: Node, provider: ScriptedProvider, secret: str, **members: Any
     request = person.request(secret, **members)
     Person(node, provider, approvers).approve(request)
     return person, request
+
+
+def tagged_user(node: Node, secret: str) -> GrantedUser:
+    user = GrantedUser(node)
+    user.iam.tag_user(UserName=user.name, Tags=[{"Key": "login", "Value": secret}])
+    access(node, "grant", "--user", user.name, "--read", "${aws:PrincipalTag/login}")
+    return user
+
+
+def put_secret_policy(node: Node, secret: str, **members: Any) -> None:
+    statement = {"Effect": "Allow", "Action": "secretsmanager:GetSecretValue", "Resource": "*", **members}
+    node.client().put_resource_policy(SecretId=secret, ResourcePolicy=policy(statement))
 
 
 def revoke(node: Node, kind: str, name: str, secret: str) -> None:
@@ -146,10 +158,25 @@ def administrator_who_assumed_a_role_is_revoked(node, provider, secret):
 @listed_in(LOSSES)
 def policy_written_by_hand_is_deleted(node, provider, secret):
     user = GrantedUser(node)
-    policy = {"UserName": user.name, "PolicyName": "own"}
-    user.iam.put_user_policy(**policy, PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))
+    names = {"UserName": user.name, "PolicyName": "own"}
+    user.iam.put_user_policy(**names, PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))
     yield user.sm
-    user.iam.delete_user_policy(**policy)
+    user.iam.delete_user_policy(**names)
+
+
+@listed_in(LOSSES)
+def tag_in_a_grant_is_removed(node, provider, secret):
+    user = tagged_user(node, secret)
+    yield user.sm
+    user.iam.untag_user(UserName=user.name, TagKeys=["login"])
+
+
+@listed_in(LOSSES)
+def policy_of_the_secret_denies_the_user(node, provider, secret):
+    user = GrantedUser(node, secret)
+    yield user.sm
+    condition = {"ArnEquals": {"aws:PrincipalArn": user.iam.get_user(UserName=user.name)["User"]["Arn"]}}
+    put_secret_policy(node, secret, Effect="Deny", Principal="*", Condition=condition)
 
 
 @listed_in(LOSSES)
@@ -192,29 +219,35 @@ def approval_ends_beside_a_new_grant(node, provider, secret):
 
 @listed_in(KEPT)
 def grant_has_a_variable(node, provider, secret):
-    user = GrantedUser(node)
-    user.iam.tag_user(UserName=user.name, Tags=[{"Key": "login", "Value": secret}])
-    access(node, "grant", "--user", user.name, "--read", "${aws:PrincipalTag/login}")
-    yield user.sm
+    yield tagged_user(node, secret).sm
 
 
 @listed_in(KEPT)
 def policy_has_a_condition(node, provider, secret):
     user = GrantedUser(node)
     condition = {"IpAddress": {"aws:SourceIp": "127.0.0.0/8"}}
-    policy = document("secretsmanager:GetSecretValue", Resource="*", Condition=condition)
-    user.iam.put_user_policy(UserName=user.name, PolicyName="own", PolicyDocument=policy)
+    text = document("secretsmanager:GetSecretValue", Resource="*", Condition=condition)
+    user.iam.put_user_policy(UserName=user.name, PolicyName="own", PolicyDocument=text)
     yield user.sm
 
 
 @listed_in(KEPT)
 def policy_of_the_secret_gives_the_right(node, provider, secret):
     user = GrantedUser(node)
-    principal = {"AWS": user.iam.get_user(UserName=user.name)["User"]["Arn"]}
-    statement = {"Effect": "Allow", "Principal": principal, "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
-    policy = json.dumps({"Version": "2012-10-17", "Statement": [statement]})
-    node.client().put_resource_policy(SecretId=secret, ResourcePolicy=policy)
+    put_secret_policy(node, secret, Principal={"AWS": user.iam.get_user(UserName=user.name)["User"]["Arn"]})
     yield user.sm
+
+
+@listed_in(KEPT)
+def policy_of_the_secret_names_one_session(node, provider, secret):
+    user = GrantedUser(node)
+    user.allow("sts:AssumeRole")
+    trust = policy({"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "sts:AssumeRole"})
+    role = user.iam.create_role(RoleName=new_name("role"), AssumeRolePolicyDocument=trust)["Role"]
+    key = user.iam.create_access_key(UserName=user.name)["AccessKey"]
+    session = client_with_credentials(node, key, "sts").assume_role(RoleArn=role["Arn"], RoleSessionName="alice")
+    put_secret_policy(node, secret, Principal={"AWS": session["AssumedRoleUser"]["Arn"]})
+    yield client_with_credentials(node, session["Credentials"])
 
 
 @listed_in(KEPT)

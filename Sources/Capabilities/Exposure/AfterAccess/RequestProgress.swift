@@ -47,7 +47,8 @@ struct RequestProgress {
             sentences.append("Only personal logins are rotated, since the grant has no --rotate-after.")
         }
         if !keptLogins.isEmpty {
-            sentences.append("Not rotated, since they may read it without an approval: \(list(keptLogins)).")
+            sentences.append(
+                "The person needs no approval for these personal logins, so they are not rotated: \(list(keptLogins)).")
         }
         return sentences.joined(separator: " ")
     }

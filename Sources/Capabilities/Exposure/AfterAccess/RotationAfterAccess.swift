@@ -139,19 +139,23 @@ struct RotationAfterAccess: LeaderTask {
         let rotatability: Rotatability
         let exposed: ExposedValue?
         let loginKind: LoginKind?
+        let isReplica: Bool
         do {
-            (loginKind, rotatability, exposed) = try await runBlocking { [services] in
+            (loginKind, isReplica, rotatability, exposed) = try await runBlocking { [services] in
                 let exposure = services.state.store.exposure
                 let login = try exposure.store.environment.read { txn in try exposure.login(arn, in: txn) }
-                let loginKind = login?.kind
+                let isReplica = login?.record.primaryRegion != nil
                 var accessed = accessed
                 // While the access lasted, a writer could have finished a rotation without its steps. Nobody can
                 // write a replica.
-                if loginKind == .personal, login?.record.primaryRegion == nil, let end = request.endedAt {
+                if login?.kind == .personal, !isReplica, let end = request.endedAt {
                     accessed.lastAccessedAt = max(accessed.lastAccessedAt, end)
                 }
                 // The rotation is read first: if it ends in between, the value is already the new one.
-                return (loginKind, try Rotatability(of: arn, services), try exposure.exposedValue(arn, accessed))
+                return (
+                    login?.kind, isReplica, try Rotatability(of: arn, services),
+                    try exposure.exposedValue(arn, accessed)
+                )
             }
         } catch {
             try Task.checkCancellation()
@@ -194,7 +198,11 @@ struct RotationAfterAccess: LeaderTask {
         var isRotated = false
         switch rotatability {
         case .inProgress, .held: return false
-        case .impossible(let notRotatableReason): reason = notRotatableReason
+        case .impossible(let notRotatableReason):
+            // After a rejoin, a rotation that the new primary has made already is still on its way.
+            let waitEnd = (request.endedAt ?? state.now).adding(milliseconds: services.overdueMilliseconds)
+            if isPersonal, isReplica, state.now < waitEnd { return false }
+            reason = notRotatableReason
         case .ready(let report):
             let lastRotatedAt = report.rotation.lastRotatedAt ?? Timestamp(millisecondsSince1970: 0)
             isRotated = lastRotatedAt > accessed.lastAccessedAt

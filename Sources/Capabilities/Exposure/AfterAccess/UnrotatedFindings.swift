@@ -50,7 +50,8 @@ extension UnrotatedValue {
     private func finding(forPersonalLogin name: String) -> Finding {
         Finding(
             ExposureFindingCode.valueNotRotated, subject: arn, owner: .secret(account, arn: arn),
-            text: "\(person.asOneLine) can still use the database, although \(origin) has ended. "
+            text:
+                "\(person.asOneLine) \(requestID.isEmpty ? "may" : "can") still use the database, although \(origin) has ended. "
                 + "The personal login is not rotated because \(reason).",
             advice: "Fix that cause. Then run in the secret's primary region: conclave secret rotate \(name)",
             since: since, isConfidential: true)

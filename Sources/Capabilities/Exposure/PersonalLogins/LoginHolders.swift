@@ -142,7 +142,7 @@ struct MissedApprovalsObserver: StateObserver {
         default: return
         }
         for holders in try transition.store.rows(LoginHolders.all, in: txn) where holders.includeGrantOnRequest {
-            let row = LoginHolders(of: holders.arn, Set(holders.names + ["a former approval, from before a \(cause),"]))
+            let row = LoginHolders(of: holders.arn, Set(holders.names + ["an approval from before a \(cause)"]))
             try transition.put(row, at: LoginHolders.key(of: row.arn), in: &txn)
         }
     }

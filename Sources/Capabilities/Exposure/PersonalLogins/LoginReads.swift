@@ -11,7 +11,7 @@ internal import State
 struct LoginReader: Hashable, Sendable {
     enum Identity: Hashable, Sendable {
         case user(Principal.User)
-        case role(id: String, arn: String)
+        case role(id: String, arn: String, sessionName: String)
     }
 
     let account: AccountID
@@ -26,7 +26,7 @@ struct LoginReader: Hashable, Sendable {
     var name: String {
         switch identity {
         case .user(let user): "The user \(user.name)"
-        case .role(_, let arn): sourceIdentity ?? "The role \(Self.lastSegment(of: arn))"
+        case .role(_, let arn, _): sourceIdentity ?? "The role \(Self.lastSegment(of: arn))"
         }
     }
 
@@ -35,7 +35,7 @@ struct LoginReader: Hashable, Sendable {
         guard let account = fields[.account].flatMap({ AccountID($0) }), let id = fields[.callerID] else { return nil }
         self.account = account
         if let arn = fields[.role] {
-            identity = .role(id: String(id.prefix { $0 != ":" }), arn: arn)
+            identity = .role(id: String(id.prefix { $0 != ":" }), arn: arn, sessionName: fields[.callerName] ?? "")
             guard let name = fields[.sourceIdentity] else { return }
             sourceIdentity = name
             providerNames = fields.values(.callerName).dropFirst().filter { $0 != name }
@@ -109,7 +109,8 @@ struct LoginReads: Sendable {
 extension PersonalLogin {
     /// Whether the reader is the login's own function. A record names a role without its path.
     fileprivate func isRotated(by reader: LoginReader) -> Bool {
-        guard case .role(_, let arn) = reader.identity, reader.account == record.account, reader.sourceIdentity == nil
+        guard case .role(_, let arn, _) = reader.identity, reader.account == record.account,
+            reader.sourceIdentity == nil
         else { return false }
         return functionRole.map(LoginReader.lastSegment) == LoginReader.lastSegment(of: arn)
     }

@@ -50,15 +50,15 @@ struct LoginRights {
             let keys = try? account.identities.accessKeys(of: .id(user.id), PageRequest(count: .max)).elements
             guard keys?.contains(where: \.isActive) == true else { return false }
             return try mayRead(login, as: principal(.user(user), in: account), in: account)
-        case .role(let id, let arn):
-            let role = (id: id, name: LoginReader.lastSegment(of: arn))
-            guard let people = people(behind: reader, signIns) else {
-                return try mayRead(login, inRole: role, as: nil, in: account)
-            }
+        case .role(let id, let arn, let sessionName):
+            var session = session(inRole: (id, LoginReader.lastSegment(of: arn)), named: sessionName)
+            session.sourceIdentity = reader.sourceIdentity
+            let roleMayRead = { try mayRead(login, as: principal(.session(session), in: account), in: account) }
+            guard let people = people(behind: reader, signIns) else { return try roleMayRead() }
             return try people.contains { person in
                 // Whether they may still assume a role is not evaluated, only whether they may still sign in.
                 try mayRead(login, as: person, in: account)
-                    || reader.provider == nil && mayRead(login, inRole: role, as: nil, in: account)
+                    || reader.provider == nil && roleMayRead()
                         && services.identities.accountIDs().contains { id in
                             try services.identities.account(id).map { !roles(of: person, in: $0).isEmpty } == true
                         }
@@ -105,7 +105,12 @@ struct LoginRights {
     }
 
     private func mayRead(_ login: PersonalLogin, as person: Person, in account: IdentityCache.Account) throws -> Bool {
-        try roles(of: person, in: account).contains { try mayRead(login, inRole: $0, as: person, in: account) }
+        try roles(of: person, in: account).contains { role in
+            var session = session(inRole: role, named: person.name)
+            session.sourceIdentity = person.name
+            let grants = account.identities.grants(of: person.identity, approvals: [], inRole: role.id)
+            return try mayRead(login, as: principal(.session(session), in: account), person, grants, in: account)
+        }
     }
 
     /// Returns the roles to which the person may be able to sign in.
@@ -127,16 +132,9 @@ struct LoginRights {
         [.known(.multiFactorAuthPresent), .known(.multiFactorAuthAge), .known(.roleAuthorizedByProvider)].contains(key)
     }
 
-    private func mayRead(
-        _ login: PersonalLogin, inRole role: (id: String, name: String), as person: Person?,
-        in account: IdentityCache.Account
-    ) throws -> Bool {
+    private func session(inRole role: (id: String, name: String), named name: String) -> Session {
         let seconds = now.millisecondsSince1970 / 1_000
-        var session = Session(
-            .role(id: role.id, name: role.name), name: person?.name ?? role.name, issuedAt: seconds, expiresAt: seconds)
-        session.sourceIdentity = person?.name
-        let grants = person.flatMap { account.identities.grants(of: $0.identity, approvals: [], inRole: role.id) }
-        return try mayRead(login, as: principal(.session(session), in: account), person, grants, in: account)
+        return Session(.role(id: role.id, name: role.name), name: name, issuedAt: seconds, expiresAt: seconds)
     }
 
     private func principal(_ kind: Principal.Kind, in account: IdentityCache.Account) -> Principal {
@@ -155,8 +153,12 @@ struct LoginRights {
         let attributes = RequestAttributes(call: origin, permissions: permissions, resource: secret) { _ in nil }
         func isUnknown(_ key: ConditionKey) -> Bool {
             switch key {
-            case .resourceTag, .known(.currentTime), .known(.epochTime), .known(.userName): false
-            case .known(.userID), .known(.sourceIdentity): person == nil && principal.session != nil
+            case .resourceTag, .known(.resourceAccount), .known(.currentTime), .known(.epochTime), .known(.userName),
+                .known(.userID), .known(.sourceIdentity), .known(.principalARN), .known(.principalAccount),
+                .known(.principalType):
+                false
+            // A session may have tags of its own, which no record shows.
+            case .principalTag: principal.session != nil
             case .other: attributes.value(key) == nil
             default: true
             }

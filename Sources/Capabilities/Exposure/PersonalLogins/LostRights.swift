@@ -1,7 +1,6 @@
 internal import API
 internal import AccessRequests
 internal import Audit
-internal import LMDB
 internal import Operator
 internal import Processes
 internal import Rotation
@@ -31,12 +30,17 @@ struct LostRights: Sendable {
         var holders: [LoginHolders] = []
     }
 
+    private static let gapSearchTime = Duration.seconds(5)
+
     private var reads = LoginReads()
     private var signIns = RecordedSignIns()
     /// Until when the trail was read for each login, by ARN.
     private var searchedUntil: [String: Timestamp] = [:]
     /// When each stored holder was found to be gone, by the login's ARN and then by name.
     private var goneSince: [String: [String: Timestamp]] = [:]
+    /// Why the trail may lack a reader of a login whose holder is gone, by ARN.
+    private var knownGaps: [String: RecordGap] = [:]
+    private var wasNodeMissing = false
 
     /// - Parameter graceMilliseconds: How long to wait for the records of a node that does not answer.
     mutating func find(
@@ -55,13 +59,19 @@ struct LostRights: Sendable {
                 if login.isOpen(to: .anything(until: since)) { goneSince[login.arn, default: [:]][name] = since }
             }
         }
-        var scanner = try await TrailScanner(on: node, for: .operator)
-        let gap = try await readTrail(of: logins, at: now, from: &scanner, store)
+        knownGaps = knownGaps.filter { arn, gap in goneSince[arn] != nil && !gap.isRetryable }
+        // A replica only keeps the names, in case its primary is lost before it has rotated.
+        let primaries = logins.filter { $0.record.primaryRegion == nil }
+        let affected = primaries.filter { goneSince[$0.arn] != nil && knownGaps[$0.arn] == nil }
+        try await findGaps(
+            of: affected.sorted { $0.passwordCreatedAt < $1.passwordCreatedAt }[...], until: .now + Self.gapSearchTime,
+            on: node)
+        try await readNewRecords(of: logins, at: now, on: node)
         try await services.stateHandle.catchUpUnlessStalled()
         var result = Result()
         result.lost = try await runBlocking { [self] in try readersWithoutRight(to: logins, at: now, services) }
         for (login, (current, stored)) in zip(logins, holders) {
-            // A replica keeps the names, in case its primary is lost before it has rotated.
+            let gap = knownGaps[login.arn]
             if gap == nil, login.record.primaryRegion == nil { goneSince[login.arn] = nil }
             let gone = goneSince[login.arn] ?? [:]
             if let gap, result.lost[login.arn] == nil, let name = gone.keys.min(), let first = gone.values.min(),
@@ -77,28 +87,42 @@ struct LostRights: Sendable {
         return result
     }
 
-    /// - Returns: Nil if no holder is gone, or the trail shows every reader of the logins concerned.
-    private mutating func readTrail(
-        of logins: [PersonalLogin], at now: Timestamp, from scanner: inout TrailScanner, _ store: StateStore
-    ) async throws -> RecordGap? {
-        var gap: RecordGap?
-        let affected = logins.filter { goneSince[$0.arn] != nil }
-        if let start = affected.map(\.passwordCreatedAt).min() {
-            try await reads.add(of: affected, since: start, from: &scanner, asksOtherRegions: true)
-            gap = try await scanner.gap(since: start)
+    /// Reads the whole period of each login's password, and notes where records may be missing. A group with a gap is
+    /// halved, so that one login's gap rotates no other. After the deadline, it counts for the whole group.
+    private mutating func findGaps(
+        of logins: ArraySlice<PersonalLogin>, until deadline: ContinuousClock.Instant, on node: NodeContext
+    ) async throws {
+        guard let start = logins.first?.passwordCreatedAt else { return }
+        var scanner = try await TrailScanner(on: node, for: .operator)
+        try await reads.add(of: Array(logins), since: start, from: &scanner, asksOtherRegions: true)
+        guard let gap = try await scanner.gap(since: start) else { return }
+        guard logins.count > 1, !scanner.isOff, !scanner.gaps.isRetryable, .now < deadline else {
+            for login in logins { knownGaps[login.arn] = gap }
+            return
         }
+        try await findGaps(of: logins.suffix(logins.count / 2), until: deadline, on: node)
+        try await findGaps(of: logins.dropLast(logins.count / 2), until: deadline, on: node)
+    }
+
+    private mutating func readNewRecords(of logins: [PersonalLogin], at now: Timestamp, on node: NodeContext)
+        async throws
+    {
+        var scanner = try await TrailScanner(on: node, for: .operator)
         if let start = logins.map({ max($0.passwordCreatedAt, searchedUntil[$0.arn] ?? $0.passwordCreatedAt) }).min() {
             try await reads.add(of: logins, since: start, from: &scanner)
         }
-        if !scanner.gaps.isRetryable {
-            searchedUntil = Dictionary(logins.map { ($0.arn, now) }) { first, _ in first }
-        }
+        searchedUntil = Dictionary(logins.map { ($0.arn, now) }) { first, _ in first }
         reads.keepCurrent(of: logins)
         let readByPeople = logins.filter { reads.byARN[$0.arn]?.keys.contains { $0.sourceIdentity != nil } == true }
-        if let settings = try store.signIn.settings(), let start = readByPeople.map(\.passwordCreatedAt).min() {
+        if let settings = try node.store.signIn.settings(), let start = readByPeople.map(\.passwordCreatedAt).min() {
             try await signIns.update(since: start, at: now, settings, from: &scanner)
         }
-        return gap
+        // Once every node answers again, the next pass reads what they have kept to themselves.
+        if wasNodeMissing, !scanner.gaps.isRetryable {
+            searchedUntil = [:]
+            signIns.searched = nil
+        }
+        wasNodeMissing = scanner.gaps.isRetryable
     }
 
     private func readersWithoutRight(to logins: [PersonalLogin], at now: Timestamp, _ services: Services) throws

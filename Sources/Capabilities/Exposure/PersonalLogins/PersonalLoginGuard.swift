@@ -31,11 +31,12 @@ final class PersonalLoginGuard: DeletionGuard, PersonalLoginRegistry {
     /// Checks the stages of an access in their order, so that one which advances meanwhile is still found.
     private func obstacle(to record: SecretRecord, arn: String, in store: StateStore) throws -> String? {
         // An administrator's approval covers every secret, and may be the only way to delete one.
-        let approval = try store.accessRequests.open(in: record.account).first {
-            $0.approvedAt != nil && $0.covers(arn) && ($0.right != .admin || $0.rotatesAfter)
+        func counts(_ request: AccessRequestRecord) -> Bool {
+            request.approvedAt != nil && request.covers(arn) && (request.right != .admin || request.rotatesAfter)
         }
+        let approval = try store.accessRequests.open(in: record.account).first(where: counts)
         if let approval { return "An approval covers it: run 'conclave access end \(approval.id)' first." }
-        if let ended = try store.accessRequests.awaitingRotation().first(where: { $0.covers(arn) }) {
+        if let ended = try store.accessRequests.awaitingRotation().first(where: counts) {
             return "The request \(ended.id) has ended: wait until 'conclave access requests \(ended.id)' no longer "
                 + "shows its rotation as pending."
         }

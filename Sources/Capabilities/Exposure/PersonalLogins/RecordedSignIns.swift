@@ -27,7 +27,8 @@ struct RecordedSignIns: Sendable {
 
     private var bySubject: [String: SignIn] = [:]
     private var ends: [End: Timestamp] = [:]
-    private var searched: ClosedRange<Timestamp>?
+    /// The period whose records were read.
+    var searched: ClosedRange<Timestamp>?
 
     /// Adds the sign-ins of the sessions that were open between `start` and now.
     mutating func update(
@@ -40,7 +41,7 @@ struct RecordedSignIns: Sendable {
         query.require(AuditOutcome.ok.rawValue, in: .outcome)
         query.since = (known?.upperBound ?? start).millisecondsSince1970 - RequestActivity.clockMarginMilliseconds
         try await scanner.scanRemainingRecords(query) { add($0.record, settings) }
-        if !scanner.gaps.isRetryable { searched = min(known?.lowerBound ?? start, now)...now }
+        searched = min(known?.lowerBound ?? start, now)...now
     }
 
     mutating func add(_ record: AuditRecord, _ settings: SignInSettings) {

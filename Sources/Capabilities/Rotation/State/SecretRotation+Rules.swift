@@ -109,6 +109,12 @@ extension SecretRotation {
             let pendingVersionID = record.version(labelled: .pending)?.id
             if run.owns(currentVersion, at: level) || run.owns(pendingVersionID, at: level) {
                 self.run?.hasValue = true
+                // Only its steps end a personal login's password and sessions, so no label can stand for them.
+                if level >= .v0_13, functionKind == .endsPersonalLogin, run.owns(currentVersion, at: level),
+                    previousVersionID != currentVersion, run.step != .finishSecret
+                {
+                    return abandon("Somebody has moved AWSCURRENT before the new password was set and tested.", at: now)
+                }
                 // Succeeds in the same mutation that moves AWSCURRENT, so that no crash can separate the two.
                 if run.owns(currentVersion, at: level), previousVersionID != currentVersion,
                     run.step == .finishSecret || !run.isAttemptInProgress
