@@ -63,6 +63,7 @@ struct ApplyClient {
         case .signIn(let change):
             guard let new = change.new?.item else { break }
             try node().enableSignIn(new.settings, clientSecret: secrets.clientSecret, new.connection)
+        case .forgetSignIn(let file): try record(.signIn(nil, file: file))
         case .schedule(let change):
             if let new = change.new?.item { return Outcome(warnings: try node().set(new)) }
         case .provider(let change):

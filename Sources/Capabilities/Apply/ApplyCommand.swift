@@ -163,8 +163,9 @@ struct ApplyCommand: AsyncParsableCommand {
     private func makePlan(_ file: ApplyFile, at path: String, _ secrets: FileSecrets, _ client: ApplyClient)
         async throws -> Plan
     {
+        // On a node, a file without such sections may have just dropped its sign-in.
         let node =
-            file.hasNodeSections && !onlyGrants
+            (file.hasNodeSections || client.isOnNode) && !onlyGrants
             ? NodePlan(file, try client.nodeState(), secrets, prunes: prune, allowsNewIssuer: allowNewIssuer) : nil
         let query = GrantQuery(name: file.name, grants: file.grants, prune: prune)
         let grants = file.grants == nil ? nil : try await client.plan(query, after: node?.effectOnGrants ?? .init())
@@ -187,7 +188,12 @@ struct ApplyCommand: AsyncParsableCommand {
         for step in plan.steps {
             progress.update("Applying", done: report.applied, of: plan.steps.count)
             let outcome: ApplyClient.Outcome
-            do { outcome = try await client.perform(step, secrets) } catch {
+            do {
+                if case .receiver(let change) = step, change.replacesItem, let update = plan.updateBeforeReplacement {
+                    try client.record(update)
+                }
+                outcome = try await client.perform(step, secrets)
+            } catch {
                 throw CommandFailure(
                     "\(step.summary.item.asOneLine): \(error)\nStopped after \(report.applied) of "
                         + "\(plan.steps.count) changes. Run the command again to continue.")

@@ -1,10 +1,11 @@
 import ByteCodec
+import Notifications
 import SignIn
 import Testing
 
 @testable import Apply
 
-/// No file gives back what somebody has taken from sign-in or the providers by hand.
+/// No file gives back what somebody has taken from sign-in, the providers or the receivers by hand.
 struct AppliedSettingsTests {
     private static func section(_ key: String) -> String {
         ModelCluster.signInSection.replacing("mfa-amr: otp", with: key)
@@ -57,6 +58,58 @@ struct AppliedSettingsTests {
             try cluster.apply("providers: []")
         }
         try cluster.apply("providers: []", name: "renamed")
+        #expect(try cluster.plan(text).actions == [.add])
+    }
+
+    /// A new section must join this table. A schedule gives nobody access and sends nothing out, so it is restored.
+    @Test(arguments: ApplyFile.sections) mutating func `which sections a hand can narrow`(section: String) throws {
+        let table: [String: (text: String, staysRemoved: Bool)] = [
+            "grants": ("grants: [{team: ops, read: a}]", true), "sign-in": (ModelCluster.signInSection, true),
+            "providers": (#"providers: [{issuer: "https://ci.example"}]"#, true),
+            "receivers": ("receivers: [{name: ops, kind: slack}]", true),
+            "snapshot-schedule": ("snapshot-schedule: {every: 6h}", false),
+        ]
+        let (text, staysRemoved) = try #require(table[section])
+        if section == "grants" {
+            try cluster.apply(text)
+            try cluster.replaceByHand("team: ops, read: a", with: nil)
+        } else {
+            cluster.record(try cluster.plan(text).updates)
+            cluster.node = NodeState(applied: cluster.node.applied)
+            if section != "sign-in" { cluster.node.applied?.signIn = [:] }
+        }
+        let plan = try cluster.plan(text)
+        #expect(plan.actions == (staysRemoved ? [] : [.add]) && plan.remarks.unappliedCount == (staysRemoved ? 1 : 0))
+    }
+
+    @Test mutating func `disabled sign-in waits until every file has dropped it`() throws {
+        cluster.node.signIn = nil
+        #expect(try cluster.apply("grants: []", name: "unrelated").actions == [])
+        #expect(try cluster.apply(ModelCluster.signInSection, name: "renamed").unappliedSettingCount == 1)
+        let plan = try cluster.apply("grants: []")
+        #expect(plan.actions == [.forget] && !plan.hasDifferences)
+        #expect(try cluster.plan(ModelCluster.signInSection).unappliedSettingCount == 1)
+        try cluster.apply("grants: []", name: "renamed")
+        #expect(try cluster.apply(ModelCluster.signInSection).actions == [.add])
+    }
+
+    @Test mutating func `another file's change of sign-in is none by hand`() throws {
+        try cluster.apply(Self.section("session-limit: 8h"))
+        for limit in ["1h", "8h"] {
+            #expect(try cluster.apply(Self.section("session-limit: \(limit)"), name: "other").actions == [.change])
+        }
+    }
+
+    @Test mutating func `an interrupted replacement of a receiver is no removal by hand`() throws {
+        let text = "receivers: [{name: ops, kind: teams}]"
+        cluster.node.receivers = [
+            Managed(item: .init(name: "ops", kind: .slack, caCertificates: nil), managedBy: ["main"])
+        ]
+        cluster.node.applied?.receivers["main"] = ["ops"]
+        let plan = try cluster.plan(text)
+        #expect(plan.updates.contains(.receivers(names: ["ops"], file: "main")))
+        cluster.record([try #require(plan.updateBeforeReplacement)])
+        cluster.node.receivers = []
         #expect(try cluster.plan(text).actions == [.add])
     }
 

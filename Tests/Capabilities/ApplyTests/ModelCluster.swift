@@ -47,13 +47,18 @@ struct ModelCluster {
         let plan = try plan(sections, name: name, prunes: prunes)
         try #require(plan.remarks.problems == [] && plan.remarks.blockers == [])
         for step in plan.steps { try perform(step) }
-        for update in plan.updates {
+        record(plan.updates)
+        return plan
+    }
+
+    mutating func record(_ updates: [AppliedSettings.Update]) {
+        for update in updates {
             switch update {
-            case .signIn(let settings): node.applied?.signIn = settings
+            case .signIn(let settings, let file): node.applied?.signIn[file] = settings
             case .providers(let names, let file): node.applied?.providers[file] = names
+            case .receivers(let names, let file): node.applied?.receivers[file] = names
             }
         }
-        return plan
     }
 
     /// Changes the account as one call to the API does.
@@ -112,6 +117,7 @@ struct ModelCluster {
                     settings: .init(issuer: signIn.settings.issuer, connection: signIn.connection),
                     isOnlyForSignIn: true, hasTokenFile: false, managedBy: [])
             ]
+        case .forgetSignIn(let file): node.applied?.signIn[file] = nil
         case .provider, .schedule, .receiver: Issue.record("the model has no \(step.summary.item)")
         }
     }

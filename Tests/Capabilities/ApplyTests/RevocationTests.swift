@@ -166,6 +166,33 @@ struct RevocationTests {
         try expectHeldBack("github: a/b, environment: prod, read: a/*")
     }
 
+    @Test(arguments: [true, false])
+    mutating func `no other role lets the same jobs bypass a Deny or a boundary`(isDeny: Bool) throws {
+        let (limited, existing) = (
+            "github: a/b, branch: main, environment: prod, read: a", "github: a/b, environment: prod"
+        )
+        func limit(_ entry: String, in cluster: inout ModelCluster) throws {
+            let role = try cluster.editor.holder(of: cluster.grant(entry))
+            let deny = #"{"Version":"2012-10-17","Statement":{"Effect":"Deny","Action":"*","Resource":"*"}}"#
+            try cluster.byHand {
+                if isDeny { return try $0.identities.putInlinePolicy("stop", deny, on: role) }
+                try $0.identities.setBoundary("arn:aws:iam::aws:policy/AdministratorAccess", ofRole: role.name)
+            }
+        }
+        try cluster.apply(file(limited, existing + ", read: z"))
+        try limit(limited, in: &cluster)
+        #expect(try !cluster.plan(file(limited, existing + ", read: z")).hasDifferences)
+        let unaffected = ["github: a/b, branch: dev, read: a", "github: a/bc, branch: main, read: a", limited + "/b"]
+        for entry in unaffected { #expect(try cluster.plan(file(entry)).remarks.unappliedCount == 0, "\(entry)") }
+        #expect(try cluster.plan(file(existing + ", read: a")).remarks.unappliedCount == 1)
+        try limit(existing + ", read: z", in: &cluster)
+        #expect(try cluster.plan(file(existing + ", read: a")).remarks.unappliedCount == 0)
+
+        try expectHeldBack(Self.job)
+        try cluster.replaceByHand(nil, with: Self.job)
+        #expect(try cluster.apply(file(Self.job)).actions == [.adopt])
+    }
+
     @Test(arguments: [FeatureLevel.v0_12, .newest], [true, false])
     mutating func `a new grant does not restore a provider`(level: FeatureLevel, losesOnlyAudience: Bool) throws {
         let (old, new) = (Self.job, "github: c/d, branch: main, read: z")

@@ -50,7 +50,7 @@ def test_removed_approver_stays_removed(node, write):
     file = write(grants=[entry | {"approver-person": "bob@example.org"}])
     merge(node, file, 0)
     warning = access(node, "grant", "--team", team, "--read", "a", "--approvers", "security").stderr
-    assert "fails on stricter ones" in warning
+    assert "fails on stricter ones" in warning and "0.12.0" not in warning
 
     output = merge(node, write(grants=[entry | {"approver-person": "bob@example.org"}, UNRELATED]))
     assert f"drift team {team}: read a was narrowed by arn:aws:iam::" in output and "add team unrelated" in output
@@ -164,6 +164,88 @@ def test_provider_and_sign_in_stay_as_an_operator_left_them(own_node, provider, 
         run(file, 0)
         run(write(providers=[]), 0)
         assert "add provider" in run(write(**sections), 0)
+
+
+@LONG
+@pytest.mark.parametrize("limit", ["Deny", "permissions boundary"])
+def test_new_role_does_not_bypass_the_limit_of_a_repository_s_role(node, write, limit):
+    iam, name = node.client(service="iam"), new_name("shop")[:20]
+    wide = {"github": f"acme/{name}", "branch": "main", "read": "a/*"}
+
+    def roles():
+        return [role["RoleName"] for role in iam.list_roles()["Roles"] if name in role["RoleName"]]
+
+    merge(node, write(grants=[wide | {"environment": "prod"}]), 0)
+    (role,) = roles()
+    deny = json.dumps({"Version": "2012-10-17", "Statement": {"Effect": "Deny", "Action": "*", "Resource": "*"}})
+    if limit == "Deny":
+        iam.put_role_policy(RoleName=role, PolicyName="stop", PolicyDocument=deny)
+    else:
+        arn = iam.create_policy(PolicyName=name, PolicyDocument=deny)["Policy"]["Arn"]
+        iam.put_role_permissions_boundary(RoleName=role, PermissionsBoundary=arn)
+    file = write(grants=[wide])
+    for run in (apply, on_node):
+        output = merge(node, file, run=run)
+        assert f"would let jobs bypass the {limit} of the role {role};" in output and "stays until" in output
+        assert roles() == [role]
+
+    # Each case follows one half of the advice.
+    if limit == "Deny":
+        iam.delete_role_policy(RoleName=role, PolicyName="stop")
+    else:
+        access(node, "grant", "--github", wide["github"], "--branch", "main", "--read", "a/*")
+    merge(node, file, 0)
+    assert [row.get("Environment") for row in grants_of(node, wide["github"])] == [None]
+
+
+@LONG
+def test_receiver_stays_as_an_operator_left_it(own_node, write, tmp_path):
+    node, url_file, new_url_file = own_node, tmp_path / "ops.url", tmp_path / "new-url"
+    url_file.write_text(f"https://127.0.0.1:{node.port}/leaked")
+    new_url_file.write_text(f"https://127.0.0.1:{node.port}/new")
+    receivers = [{"name": "ops", "kind": "slack"}]
+
+    def run(receivers, status):
+        arguments = (write(receivers=receivers), "--prune", "--yes", "--secrets-dir", tmp_path)
+        return " ".join(on_node(node, *arguments, status=status).split())
+
+    run(receivers, 0)
+    admin_output(node, "notify", "remove", "ops")
+    for _ in range(2):
+        assert "receiver ops was removed by hand" in run(receivers, 2)
+        assert "receivers: []" in on_node(node, "--export")
+
+    admin_output(node, "notify", "add", "ops", "--kind", "slack", "--url-file", new_url_file)
+    merge(node, write(receivers=receivers), 0, run=on_node)
+    for _ in range(2):
+        output = run(receivers, 2)
+        assert "receiver ops was replaced by hand" in output and "Changes: 0. Differences that remain: 1." in output
+    shutil.copy(new_url_file, url_file)
+    assert "adopt receiver ops" in run(receivers, 0)
+
+    assert "change receiver ops" in run([{"name": "ops", "kind": "teams"}], 0)
+    admin_output(node, "notify", "remove", "ops")
+    run(receivers, 2)
+    run([], 0)
+    assert "add receiver ops" in run(receivers, 0)
+
+
+@LONG
+def test_disabled_sign_in_is_forgotten_once_the_file_has_dropped_it(own_node, provider, write, tmp_path):
+    (tmp_path / "client-secret").write_text(provider.secret_file.read_text())
+    sign_in = sign_in_at(provider, own_node)
+
+    def run(status, *options, **sections):
+        arguments = (write(grants=[], **sections), "--yes", "--secrets-dir", tmp_path, *options)
+        return " ".join(on_node(own_node, *arguments, status=status).split())
+
+    run(0, sign_in=sign_in)
+    admin_output(own_node, "sign-in", "disable")
+    assert "forget" in run(0, "--dry-run") and "forget" not in run(0, "--only-grants")
+    assert "sign-in was disabled by hand" in run(2, sign_in=sign_in)
+    assert "forget the change of sign-in by hand" in run(0)
+    assert "forget" not in run(0)
+    assert "add sign-in" in run(0, sign_in=sign_in)
 
 
 @LONG

@@ -20,7 +20,7 @@ struct ApplyFile {
 
 extension ApplyFile {
     static let nameRule = "has 1 to \(ManagedBy.nameByteCountMax) letters, digits, '-', '_' or '.'"
-    private static let sections = ["grants", "sign-in", "providers", "snapshot-schedule", "receivers"]
+    static let sections = ["grants", "sign-in", "providers", "snapshot-schedule", "receivers"]
 
     /// - Parameter path: Names the file in errors.
     init(_ text: String, path: String) throws {

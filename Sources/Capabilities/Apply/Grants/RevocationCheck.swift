@@ -44,15 +44,15 @@ struct RevocationCheck {
     /// - Parameter grant: A normalized grant.
     /// - Returns: Nil if the grant gives nothing back.
     mutating func conflict(of grant: DeclaredGrant) throws -> Conflict? {
-        let providerConflict = try conflict(overProviderOf: grant)
-        guard !revocations.isEmpty else { return providerConflict }
+        let jobConflict = try conflict(overProviderOf: grant) ?? conflict(overLimitedJobsOf: grant)
+        guard !revocations.isEmpty else { return jobConflict }
         let present = try editor.presentGrant(like: grant)
-        guard present != grant else { return providerConflict }
+        guard present != grant else { return jobConflict }
         let ownID = try editor.revocation(of: grant)?.id
         let undone = try revocations.filter { try undoes($0, isOwn: $0.id == ownID, grant, replacing: present) }
-        guard let revocation = undone.first(where: { $0.id == ownID }) ?? undone.first else { return providerConflict }
+        guard let revocation = undone.first(where: { $0.id == ownID }) ?? undone.first else { return jobConflict }
         return Conflict(
-            revocationIDs: undone.map(\.id) + (providerConflict?.revocationIDs ?? []),
+            revocationIDs: undone.map(\.id) + (jobConflict?.revocationIDs ?? []),
             reason: Self.reason(why: grant, undoes: revocation, isOwn: revocation.id == ownID, replacing: present))
     }
 
@@ -137,6 +137,24 @@ struct RevocationCheck {
             revocationIDs: revocation.map { [$0.id] } ?? [],
             reason: "has lost its IAM provider or audience; restore that with 'conclave access grant', or remove the "
                 + "grant from the file")
+    }
+
+    /// A job can choose among the roles that admit it, so a new grant on one role would bypass the limits of another.
+    private func conflict(overLimitedJobsOf grant: DeclaredGrant) throws -> Conflict? {
+        guard let trust = try grant.repositoryTrust() else { return nil }
+        let (identities, ownRole) = (editor.identities, trust.roleName)
+        let others = identities.roleNames(startingWith: trust.roleNamePrefix).filter { $0 != ownRole }
+        guard !others.isEmpty, try editor.presentGrant(like: grant) == nil else { return nil }
+        let ownLimits = identities.limits(ofRole: ownRole)
+        for role in others where editor.storedTrust(ofRole: role)?.jobs.overlaps(trust.jobs) == true {
+            let bypassed = identities.limits(ofRole: role).subtracting(ownLimits)
+            guard !bypassed.isEmpty else { continue }
+            let hasDeny = bypassed.contains { if case .deny = $0 { true } else { false } }
+            return Conflict(
+                reason: "would let jobs bypass the \(hasDeny ? "Deny" : "permissions boundary") of the role \(role); "
+                    + "remove that in IAM, or give this grant with 'conclave access grant' and limit its role likewise")
+        }
+        return nil
     }
 
     /// Such grants show a deletion that no revocation records, as before feature level 12.

@@ -6,7 +6,7 @@ internal import State
 
 /// What a file has last declared in one section for a node, from feature level 12 on. See ``AppliedSettings``.
 ///
-/// Its key is `sign-in`, or `providers/` and the file's name. Its bytes are the format and the text.
+/// Its key is `sign-in/`, `providers/` or `receivers/`, and the file's name. Its bytes are the format and the text.
 struct AppliedSection: StateRow, Equatable {
     static let table = TableDescription.cluster
     static let prefix = Array("applied-section/".utf8)

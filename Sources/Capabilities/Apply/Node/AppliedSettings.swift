@@ -5,28 +5,36 @@ internal import Providers
 internal import SignIn
 internal import State
 
-/// The sign-in settings and providers that files have last declared. Where the region admits less than that, somebody
-/// has narrowed it by hand, and no file may give it back.
+/// The sign-in settings, providers and receivers that each file has last declared. Where the region has less than that,
+/// somebody has narrowed it by hand, and no file may give it back.
 struct AppliedSettings: Codable, Equatable {
-    /// Replaces what is recorded about one section.
+    /// Replaces what is recorded about one section of one file.
     enum Update: Codable, Equatable {
-        case signIn(SignInSettings)
+        /// Nil settings delete the record.
+        case signIn(SignInSettings?, file: String)
         /// - Parameter names: Each provider's ``ProviderSettings/name``.
         case providers(names: [String], file: String)
+        case receivers(names: [String], file: String)
     }
 
-    fileprivate static let signInName = "sign-in"
+    fileprivate static let signInPrefix = "sign-in/"
     fileprivate static let providersPrefix = "providers/"
+    fileprivate static let receiversPrefix = "receivers/"
 
-    var signIn: SignInSettings?
+    /// The settings of sign-in, by file.
+    var signIn: [String: SignInSettings] = [:]
     /// The names of the providers, by file.
     var providers: [String: [String]] = [:]
+    /// The names of the receivers, by file.
+    var receivers: [String: [String]] = [:]
 
     func hasProvider(named name: String) -> Bool { providers.values.contains { $0.contains(name) } }
+    func hasReceiver(named name: String) -> Bool { receivers.values.contains { $0.contains(name) } }
 
-    /// Returns the present settings, plus what `declared` would give back of the settings that were last applied.
-    func restoredSettings(by declared: SignInSettings, over present: SignInSettings) -> SignInSettings {
-        guard let applied = signIn else { return present }
+    /// Returns the present settings, plus what `declared` would give back of those that were `applied`.
+    static func settings(_ applied: SignInSettings, restoredBy declared: SignInSettings, over present: SignInSettings)
+        -> SignInSettings
+    {
         var restored = present
         func restore<Value: Equatable>(_ setting: WritableKeyPath<SignInSettings, Value>) {
             if declared[keyPath: setting] == applied[keyPath: setting] {
@@ -55,26 +63,33 @@ extension AppliedSettings {
                 return .continue
             }
         }
-        self.init(signIn: try sections[Self.signInName].map { try JSONText.value(SignInSettings.self, from: $0) })
-        for (name, json) in sections where name.hasPrefix(Self.providersPrefix) {
-            providers[String(name.trimmingPrefix(Self.providersPrefix))] = try JSONText.value([String].self, from: json)
+        func valuesByFile<Value: Decodable>(_ prefix: String) throws -> [String: Value] {
+            var values: [String: Value] = [:]
+            for (name, json) in sections where name.hasPrefix(prefix) {
+                values[String(name.trimmingPrefix(prefix))] = try JSONText.value(Value.self, from: json)
+            }
+            return values
         }
+        self.init(
+            signIn: try valuesByFile(Self.signInPrefix), providers: try valuesByFile(Self.providersPrefix),
+            receivers: try valuesByFile(Self.receiversPrefix))
     }
 }
 
 extension AppliedSettings.Update {
     var sectionName: String {
         switch self {
-        case .signIn: AppliedSettings.signInName
+        case .signIn(_, let file): AppliedSettings.signInPrefix + file
         case .providers(_, let file): AppliedSettings.providersPrefix + file
+        case .receivers(_, let file): AppliedSettings.receiversPrefix + file
         }
     }
 
     func command() throws(CommandFailure) -> SetAppliedSection {
         let json: [UInt8]? =
             switch self {
-            case .signIn(let settings): JSONText.bytes(settings)
-            case .providers(let names, _): names.isEmpty ? nil : JSONText.bytes(names)
+            case .signIn(let settings, _): settings.map { JSONText.bytes($0) }
+            case .providers(let names, _), .receivers(let names, _): names.isEmpty ? nil : JSONText.bytes(names)
             }
         guard sectionName.utf8.count <= AppliedSection.nameByteCountMax, json?.count ?? 0 <= AppliedSection.byteCountMax
         else { throw CommandFailure("the section is too large to be recorded; shorten it") }

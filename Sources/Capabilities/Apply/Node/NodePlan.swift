@@ -12,6 +12,11 @@ struct NodePlan {
     private(set) var effectOnGrants = GrantQuery.NodeChanges()
     /// What to record once the steps are made.
     private(set) var updates: [AppliedSettings.Update] = []
+    /// What to record before a receiver is replaced. That takes two writes, and an interruption between them must not
+    /// look like a removal by hand.
+    private(set) var updateBeforeReplacement: AppliedSettings.Update?
+    /// Set if the file has dropped a sign-in that somebody has changed by hand.
+    private(set) var forgetStep: Plan.Step?
 
     /// The file without what it would give back.
     private var file: ApplyFile
@@ -26,7 +31,10 @@ struct NodePlan {
         self.secrets = secrets
         self.allowsNewIssuer = allowsNewIssuer
         reconciler = Reconciler(fileName: file.name, prunes: prunes)
-        if let applied = state.applied { holdBackConflicts(with: applied) }
+        if let applied = state.applied {
+            holdBackSignIn(applied)
+            holdBackProviders(applied)
+        }
         effectOnGrants.signIn = self.file.signIn?.settings
         effectOnGrants.providerNames = self.file.providers?.map(\.name) ?? []
 
@@ -38,16 +46,34 @@ struct NodePlan {
         if let blocker = state.blocker, !(identitySteps + otherSteps).isEmpty { remarks.blockers.append(blocker) }
     }
 
-    /// Leaves out the providers and the sign-in that would give back what somebody has taken by hand.
-    private mutating func holdBackConflicts(with applied: AppliedSettings) {
-        if let signIn = file.signIn {
-            if let reason = conflict(of: signIn.settings, with: applied) {
-                remarks.addUnapplied(signIn, reason: reason)
-                file.signIn = nil
-            } else if signIn.settings != applied.signIn {
-                updates.append(.signIn(signIn.settings))
+    /// Leaves out sign-in if it would give back what somebody has taken by hand. As with a ``RevocationChange``, that
+    /// lasts until each file that would give it back has agreed, or has dropped the section.
+    private mutating func holdBackSignIn(_ applied: AppliedSettings) {
+        let (own, present) = (applied.signIn[file.name], state.signIn?.settings)
+        guard let signIn = file.signIn else {
+            guard let own else { return }
+            if own == present {
+                updates.append(.signIn(nil, file: file.name))
+            } else {
+                forgetStep = .forgetSignIn(file: file.name)
             }
+            return
         }
+        let records = applied.signIn.sorted { $0.key < $1.key }
+        for recorded in [own] + records.map(\.value) {
+            guard let reason = conflict(of: signIn.settings, with: recorded, applied) else { continue }
+            remarks.addUnapplied(signIn, reason: reason)
+            file.signIn = nil
+            if own != recorded { updates.append(.signIn(recorded, file: file.name)) }
+            return
+        }
+        // The records of other files follow this file's change, which would otherwise look like one by hand.
+        let files = [file.name] + records.filter { $0.key != file.name && $0.value == present }.map(\.key)
+        updates += files.filter { applied.signIn[$0] != signIn.settings }.map { .signIn(signIn.settings, file: $0) }
+    }
+
+    /// Leaves out the providers that somebody has removed by hand.
+    private mutating func holdBackProviders(_ applied: AppliedSettings) {
         guard let providers = file.providers else { return }
         let names = providers.map(\.name).sorted()
         if names != applied.providers[file.name] ?? [] { updates.append(.providers(names: names, file: file.name)) }
@@ -61,17 +87,56 @@ struct NodePlan {
         }
     }
 
+    /// Reports the receivers that somebody has removed by hand, or has replaced with another of the same name.
+    ///
+    /// - Returns: The names of the receivers to leave alone.
+    private mutating func holdBackReceivers(_ declared: [ReceiverSettings]) -> Set<String> {
+        var names: Set<String> = []
+        for receiver in declared where state.applied?.hasReceiver(named: receiver.name) == true {
+            let reason: String
+            if let present = state.receivers.first(where: { $0.item.name == receiver.name }) {
+                guard present.managedBy.isEmpty else { continue }
+                guard present.item != receiver else {
+                    // Adopting it without comparing the URL would let a later run restore the former one.
+                    if secrets.urlsByReceiver[receiver.name] == nil { names.insert(receiver.name) }
+                    continue
+                }
+                reason =
+                    "was replaced by hand; give the file its 'kind' and 'ca', and '\(receiver.urlFileName)' its URL"
+            } else {
+                reason = "was removed by hand; remove it from the file, or add it again with 'conclave notify add'"
+            }
+            remarks.addUnapplied(receiver, reason: reason)
+            names.insert(receiver.name)
+        }
+        return names
+    }
+
+    private mutating func recordReceivers(_ declared: [ReceiverSettings], _ changes: [Change<ReceiverSettings>]) {
+        guard let applied = state.applied else { return }
+        let names = declared.map(\.name).sorted()
+        let replaced = changes.filter(\.replacesItem).map(\.item?.name)
+        if !replaced.isEmpty {
+            updateBeforeReplacement = .receivers(names: names.filter { !replaced.contains($0) }, file: file.name)
+        }
+        if !replaced.isEmpty || names != applied.receivers[file.name] ?? [] {
+            updates.append(.receivers(names: names, file: file.name))
+        }
+    }
+
     /// Another issuer, client, host or CA is no conflict, since it needs `--allow-new-issuer`.
     ///
     /// - Returns: Why the settings are not applied, as the rest of a sentence; nil if they give nothing back.
-    private func conflict(of declared: SignInSettings, with applied: AppliedSettings) -> String? {
+    private func conflict(of declared: SignInSettings, with recorded: SignInSettings?, _ applied: AppliedSettings)
+        -> String?
+    {
         let remedy = "or run 'conclave sign-in enable' with the file's settings"
-        if state.signIn == nil, applied.signIn != nil {
+        if state.signIn == nil, recorded != nil {
             return "was disabled by hand; remove it from the file, \(remedy)"
         }
         if hasLostProvider(declared, applied) { return "has lost its provider; remove it from the file, \(remedy)" }
-        guard let present = state.signIn?.settings else { return nil }
-        let restored = applied.restoredSettings(by: declared, over: present)
+        guard let recorded, let present = state.signIn?.settings else { return nil }
+        let restored = AppliedSettings.settings(recorded, restoredBy: declared, over: present)
         guard !restored.wideningWarnings(since: present).isEmpty else { return nil }
         func terms(_ settings: SignInSettings) -> [Field] {
             DeclaredSignIn(settings: settings, connection: .init(), isPublicClient: false).terms
@@ -86,7 +151,7 @@ struct NodePlan {
         let issuer = declared.issuerName
         guard state.provider(named: issuer) == nil else { return false }
         return applied.hasProvider(named: issuer)
-            || applied.signIn?.issuerName == issuer && state.signIn?.settings.issuerName == issuer
+            || applied.signIn.values.contains { $0.issuerName == issuer } && state.signIn?.settings.issuerName == issuer
     }
 
     /// - Returns: The removals, which wait until sign-in has left its former issuer.
@@ -181,7 +246,11 @@ struct NodePlan {
                 ?? state.receivers.first { $0.item.name == receiver.name }?.item.urlDigest
             return receiver
         }
-        let changes = reconciler.changes(from: state.receivers, to: receivers, &remarks)
+        let heldBack = holdBackReceivers(receivers)
+        let changes = reconciler.changes(
+            from: state.receivers.filter { !heldBack.contains($0.item.name) },
+            to: receivers.filter { !heldBack.contains($0.name) }, &remarks)
+        recordReceivers(receivers, changes)
         let removals = changes.filter { $0.new == nil }
         if state.receivers.count - removals.count + changes.count(where: { $0.old == nil }) > ReceiverSettings.countMax
         {

@@ -21,6 +21,7 @@ struct Change<Item: DeclaredItem>: Codable, Equatable, Sendable {
 
     var item: Item? { (new ?? old)?.item }
     var changesOnlyOwners: Bool { old?.item == new?.item }
+    var replacesItem: Bool { old != nil && new != nil && !changesOnlyOwners }
 
     var summary: ChangeSummary {
         let label = item?.label ?? ""

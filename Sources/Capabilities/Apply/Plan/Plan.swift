@@ -15,6 +15,8 @@ struct Plan {
         case revocation(RevocationChange)
         case provider(Change<ProviderSettings>)
         case signIn(Change<DeclaredSignIn>)
+        /// Deletes a file's record of sign-in, which a hand has changed since.
+        case forgetSignIn(file: String)
         case schedule(Change<ScheduleSettings>)
         case receiver(Change<ReceiverSettings>)
 
@@ -24,6 +26,7 @@ struct Plan {
             case .revocation(let change): change.summary
             case .provider(let change): change.summary
             case .signIn(let change): change.summary
+            case .forgetSignIn: ChangeSummary(action: .forget, item: "the change of sign-in by hand")
             case .schedule(let change): change.summary
             case .receiver(let change): change.summary
             }
@@ -40,7 +43,9 @@ struct Plan {
     let serviceRoles: [String]
     /// What to record after the steps. It changes no setting.
     let updates: [AppliedSettings.Update]
-    /// How many of the unapplied items are providers or sign-in.
+    /// See ``NodePlan/updateBeforeReplacement``.
+    let updateBeforeReplacement: AppliedSettings.Update?
+    /// How many of the unapplied items are providers, receivers or sign-in.
     let unappliedSettingCount: Int
     private let roleARNPrefix: String?
 
@@ -49,11 +54,12 @@ struct Plan {
         let withdrawals = grants?.withdrawals.map(Step.grant) ?? []
         let grantSteps = grants?.changes.map(Step.grant) ?? []
         let changes = [withdrawals, node?.identitySteps ?? [], grantSteps, node?.otherSteps ?? []].flatMap { $0 }
-        steps = (grants?.revocationChanges ?? []).map(Step.revocation) + changes
+        steps = (grants?.revocationChanges ?? []).map(Step.revocation) + [node?.forgetStep].compactMap(\.self) + changes
         changeCount = changes.count
         otherRights = grants?.serviceRoles == nil ? nil : grants?.remarks.notes
         serviceRoles = grants?.serviceRoles ?? []
         updates = node?.updates ?? []
+        updateBeforeReplacement = node?.updateBeforeReplacement
         unappliedSettingCount = node?.remarks.unappliedCount ?? 0
         roleARNPrefix = grants?.roleArnPrefix
         for case let part? in [node?.remarks, grants?.remarks] { remarks.add(part) }

@@ -96,12 +96,19 @@ package struct RepositoryTrust: Hashable, Sendable {
     /// omits the ID, so that pinning keeps the role's ARN.
     package var roleName: String {
         let names = [platform.rawValue, repository, branch ?? "", environment ?? ""]
+        let identity = (names + [issuer]).joined(separator: "\n")
+        let digest = SHA256.hash(identity.utf8.span.bytes).hex.prefix(12)
+        return "\(Self.readableName(of: names))-\(digest)"
+    }
+
+    /// What the ``roleName`` starts with for every branch and environment of the repository.
+    package var roleNamePrefix: String { Self.readableName(of: [platform.rawValue, repository]) }
+
+    private static func readableName(of names: [String]) -> String {
         let words = names.joined(separator: "-").unicodeScalars.split {
             !$0.isASCII || !$0.properties.isAlphabetic && !$0.properties.isASCIIHexDigit
         }
-        let identity = (names + [issuer]).joined(separator: "\n")
-        let digest = SHA256.hash(identity.utf8.span.bytes).hex.prefix(12)
-        return "\(words.map { String($0) }.joined(separator: "-").prefix(51))-\(digest)"
+        return String(words.map { String($0) }.joined(separator: "-").prefix(51))
     }
 
     package var label: String {
