@@ -1,4 +1,4 @@
-"""`conclave access revoke` says what else still gives the grantee access."""
+"""`conclave access revoke` says what else still gives the grantee access, and which personal logins may rotate."""
 
 # Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
@@ -9,6 +9,8 @@ import json
 
 import pytest
 
+from support.audit import records, wait_for_records
+from support.databases import MariaDBWithoutPerformanceSchema
 from support.functions import policy
 from support.grants import access, node_with_sign_in, put_grant
 from support.identities import document
@@ -16,6 +18,8 @@ from support.keys import allow_statement, user
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.operator import conclave
+from support.personal_logins import add_person, create_function, prepared_database
+from support.runner import running_runner
 from support.sign_in_roles import provider  # noqa: F401
 
 pytestmark = pytest.mark.about("explain", "iam")
@@ -39,8 +43,8 @@ def test_repository_s_role_stays_for_its_policy_to_sign(node):
     role = json.loads(access(node, "grant", *options, "--format", "json").stdout)["principal"].split("/")[-1]
     iam.put_role_policy(RoleName=role, PolicyName="sign", PolicyDocument=document("kms:Sign", Resource="*"))
     done = access(node, "revoke", *options)
-    assert done.stdout.endswith("The role stays, since it has the policy sign. Its jobs can still get sessions.\n")
-    assert done.stderr == f"Note: the role {role} still has access by:\n  the policy sign of the role {role}\n"
+    assert done.stdout.endswith("since it has the policy sign. Its jobs can still get sessions and use that policy.\n")
+    assert done.stderr == f"Note: the role {role} still has access through:\n  the policy sign of the role {role}\n"
     kept = {"role_deleted": False, "role_kept_reason": "it has the policy sign"}
     assert revoke_again(node, *options).items() >= kept.items()
 
@@ -106,3 +110,53 @@ def test_each_source_of_a_team_s_access_is_named(node):
         "the policy sign of the role conclave-people, through the role conclave-people",
         "signing in to the role builders",
     }
+
+
+@LONG
+def test_covered_personal_logins_are_named_to_those_who_may_describe_them(node):
+    iam, folder = node.client(service="iam"), new_name("folder")
+    logins = [f"{folder}/{letter}" for letter in "abcdef"]
+    with prepared_database(MariaDBWithoutPerformanceSchema) as database:
+        function = create_function(node, database, folder)
+        trust = ("--trust-file", database.authority.file)
+        with running_runner(node, node.directory / new_name(), *trust, uses_test_python=False):
+            for login in logins:
+                add_person(node, function, login)
+    node.client().create_secret(Name=f"{folder}/plain", SecretString="x")
+    iam.create_user(UserName="reader")
+    iam.create_role(RoleName="reader", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))
+
+    def revoke(*options, **variables):
+        access(node, "grant", *options)
+        done = conclave("access", "revoke", *options, **node.client_environment() | variables)
+        assert done.returncode == 0, done.stderr
+        return done
+
+    grantees = ["--person=a@example.org", "--team=readers", "--user=reader", "--role=reader"]
+    for grantee in [*([one] for one in grantees), ["--github=acme/reader", "--branch=main"]]:
+        done = revoke(*grantee, "--read", logins[0])
+        assert f"has read them and keeps no other right:\n  {logins[0]}\n" in done.stderr
+        assert f"conclave rotation show {logins[0]}\nOpen sessions may remain for {logins[0]}: " in done.stderr
+        assert "performance_schema=ON" in done.stderr and "personal login" not in done.stdout
+        listed = revoke_again(node, *grantee, "--write", f"{folder}/*")["personal_logins"]
+        assert [login["name"] for login in listed] == logins and all(login["sessions_may_remain"] for login in listed)
+
+    options = ("--user=reader", "--read", f"{folder}/*")
+    text = revoke(*options).stderr
+    assert f"{logins[4]}\n  and 1 more\n" in text and logins[5] not in text and "for more of them" in text
+    for other in (["--admin"], ["--read", f"{folder}/plain"], ["--read", "ssm:/*"]):
+        assert "personal login" not in revoke("--team=readers", *other).stderr
+    unchanged = conclave("access", "revoke", *options, **node.client_environment())
+    assert unchanged.returncode != 0 and "personal login" not in unchanged.stderr
+
+    caller = user(node, "iam:*", "conclave:*")
+    describe = document("secretsmanager:DescribeSecret", Resource=f"arn:aws:secretsmanager:*:*:secret:{logins[1]}-*")
+    name = caller.arn.split("/")[-1]
+    iam.put_user_policy(UserName=name, PolicyName="describe", PolicyDocument=describe)
+    key = caller.credentials
+    variables = {"AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
+    text = revoke("--team=readers", "--read", f"{folder}/*", **variables).stderr
+    assert [login for login in logins if login in text] == [logins[1]] and "more" not in text
+    wait_for_records(node, "ListAccessGrants", "--principal", name)
+    calls = records(node, "--principal", name)
+    assert not any("errorCode" in record or logins[0] in json.dumps(record) for record in calls), calls

@@ -3,6 +3,7 @@ internal import AccessRequestClient
 internal import AccessRequests
 internal import ArgumentParser
 internal import CommandLine
+internal import Exposure
 internal import HTTPClient
 internal import IAM
 internal import Identities
@@ -53,6 +54,8 @@ extension AccessCommands.Revoke {
         let remaining: [GrantRow]
         /// Nil if it was not checked.
         let otherAccess: [String]?
+        /// Nil if they were not checked.
+        let personalLogins: [CoveredLogin]?
     }
 
     func revokeFromPeople() async throws {
@@ -60,10 +63,11 @@ extension AccessCommands.Revoke {
         let client = try options.client(retryPolicy: .conflicts)
         let answer = try await client.callAccessAPI(DeleteAccessGrant.name) { target.writeGrant(on: pattern, to: &$0) }
         let other = await OtherAccess(
-            kind: target.team.isEmpty ? "person" : "team", name: (target.team + target.person)[0], asking: client)
+            kind: target.team.isEmpty ? "person" : "team", name: (target.team + target.person)[0],
+            revoked: answer.isTrue("Changed") ? pattern : nil, asking: client)
         let result = Result(
             changed: answer.isTrue("Changed"), remaining: answer.list("Remaining").map(GrantRow.init),
-            otherAccess: other.sources)
+            otherAccess: other.sources, personalLogins: other.personalLogins)
         var lines = result.changed ? ["Removed the grant."] : []
         if !result.remaining.isEmpty { lines += ["These remain:"] + result.remaining.map { "  " + $0.sentence } }
         if !target.person.isEmpty {
@@ -71,7 +75,7 @@ extension AccessCommands.Revoke {
         }
         options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
         for removed in answer.list("Removed") { GrantRow(removed).warnOfConsequences() }
-        if result.changed { other.printNote() }
+        if result.changed { other.printNotes() }
         guard result.changed else {
             throw CommandFailure(
                 "there is no such grant, so nothing was changed; 'conclave access list' shows the grants")
@@ -237,7 +241,7 @@ struct GrantRow: Encodable {
                 if let new {
                     new.expiresAt == nil
                         ? "the file '\(name)' has the old terms; change it too. Applying it undoes laxer terms, and fails "
-                            + "on stricter ones. During an upgrade from 0.12.0, it undoes those too."
+                            + "on stricter ones."
                         : "the file '\(name)' cannot restore its permanent grant; for that, grant it without --for."
                 } else {
                     GrantRevocation.warning(aboutFile: name)

@@ -1,6 +1,7 @@
 internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
+internal import Exposure
 internal import IAM
 internal import Identities
 internal import SignIn
@@ -81,14 +82,24 @@ extension AccessCommands {
             let changed = try await grantee.remove(grant)
             if changed { row?.warnOfConsequences() }
             // A role without grants may be left from an interrupted call, and would keep its pinned ID.
-            var keptReason: String?
+            var keptReason: RepositoryRole.KeptReason?
             if let repository { keptReason = await deleteIfUnused(repository) }
+            func otherAccess() async -> OtherAccess {
+                await OtherAccess(
+                    kind: grantee.kind.rawValue.lowercased(), name: grantee.name,
+                    revoked: changed ? grant.pattern : nil,
+                    asking: grantee.client)
+            }
             if let repository, keptReason == nil {
-                return options.printResult(
+                // Without a row, the caller may not list the grants, and another call would be denied too.
+                let other = row == nil ? nil : await otherAccess()
+                options.printResult(
                     Change(
                         principal: arn, policyName: grant.policyName, changed: true, stillAllowedBy: [], unchecked: [],
-                        otherAccess: [], roleDeleted: true),
+                        otherAccess: [], personalLogins: other?.personalLogins, roleDeleted: true),
                     "\(repository.trust.label) has no grant left. Deleted its role, which ends its sessions.\n")
+                other?.printPersonalLogins()
+                return
             }
             let remaining = await RemainingAccess(of: grantee, arn: arn, after: grant)
             var lines = changed ? ["Removed the policy \(grant.policyName) from \(grantee.displayName)."] : []
@@ -100,16 +111,16 @@ extension AccessCommands {
                 lines.append("No other statement allows \(grantee.displayName) to read \(grant.pattern.text)")
             }
             lines += remaining.unchecked.map { "Not checked: " + $0 }
-            if let keptReason { lines.append("The role stays, since \(keptReason). Its jobs can still get sessions.") }
-            let other = await OtherAccess(
-                kind: grantee.kind.rawValue.lowercased(), name: grantee.name, asking: grantee.client)
+            if let keptReason { lines.append(keptReason.sentences) }
+            let other = await otherAccess()
             options.printResult(
                 Change(
                     principal: arn, policyName: grant.policyName, changed: changed,
                     stillAllowedBy: remaining.statements, unchecked: remaining.unchecked, otherAccess: other.sources,
-                    roleDeleted: repository.map { _ in false }, roleKeptReason: keptReason),
+                    personalLogins: other.personalLogins, roleDeleted: repository.map { _ in false },
+                    roleKeptReason: keptReason?.text),
                 lines.map { $0.asOneLine + "\n" }.joined())
-            if changed { other.printNote() }
+            if changed { other.printNotes() }
             guard changed else {
                 throw CommandFailure(
                     "\(grantee.displayName) has no grant --\(grant.access) \(grant.pattern.text.shellQuoted), so nothing was changed; "
@@ -126,6 +137,8 @@ extension AccessCommands {
         var unchecked: [String]?
         /// Nil if it was not checked.
         var otherAccess: [String]?
+        /// Nil if they were not checked.
+        var personalLogins: [CoveredLogin]?
         /// Only for a repository.
         var roleDeleted: Bool?
         var roleKeptReason: String?

@@ -1,6 +1,7 @@
 internal import API
 internal import AccessRequests
 internal import Encodings
+internal import Exposure
 internal import Identities
 internal import JSON
 internal import SignIn
@@ -8,7 +9,7 @@ internal import State
 
 /// Lists what `conclave access grant` and `conclave sign-in grant` have given in the caller's account, and whatever
 /// else is allowed to the role that all people share. On request, it lists the ``OtherRights`` or one
-/// ``GranteeAccess`` instead.
+/// ``GranteeAccess`` instead, the latter with the personal logins that a pattern covers.
 enum ListAccessGrants: Operation {
     static let name = "ListAccessGrants"
     static let cost = CostClass.query
@@ -20,6 +21,7 @@ enum ListAccessGrants: Operation {
         let asksForOtherRights: Bool
         let granteeKind: String?
         let granteeName: String?
+        let pattern: String?
 
         init(reading members: inout Members) {
             token = members.optional("NextToken", StringShape(1...8_192))
@@ -27,6 +29,7 @@ enum ListAccessGrants: Operation {
             granteeKind = members.optional(
                 "GranteeKind", StringShape(oneOf: ["team", "person", "role", "user", "group"]))
             granteeName = members.optional("GranteeName", GrantShapes.name)
+            pattern = members.optional("Pattern", StringShape(1...1_024))
         }
     }
 
@@ -38,7 +41,9 @@ enum ListAccessGrants: Operation {
             guard let kind = input.granteeKind, let name = input.granteeName else {
                 throw APIError(.validation, "Give GranteeKind together with GranteeName.")
             }
-            return try call.readOffloaded { try access(ofKind: kind, named: name, call, $0) }
+            return try logins(matching: input.pattern, call).flatMap { logins throws(APIError) in
+                try call.readOffloaded { try access(ofKind: kind, named: name, logins: logins, call, $0) }
+            }
         }
         let token = input.token ?? ""
         guard let cursor = Base64URL.decode(token.utf8.span.bytes) else { throw .invalidNextToken }
@@ -82,7 +87,16 @@ enum ListAccessGrants: Operation {
         }
     }
 
-    private static func access(ofKind kind: String, named name: String, _ call: Call, _ store: StateStore) throws
+    private static func logins(matching text: String?, _ call: Call) throws(APIError) -> Reply<[CoveredLogin]> {
+        guard let text else { return .now([]) }
+        let pattern: SecretPattern
+        do { pattern = try SecretPattern(text) } catch { throw APIError(.validation, "The pattern \(error.reason).") }
+        return try CoveredLogin.all(matching: pattern, call)
+    }
+
+    private static func access(
+        ofKind kind: String, named name: String, logins: [CoveredLogin], _ call: Call, _ store: StateStore
+    ) throws
         -> ClosureOutput
     {
         let sources = try call.services.identities.account(call.account).map {
@@ -90,6 +104,12 @@ enum ListAccessGrants: Operation {
         }
         return ClosureOutput { json in
             json.array("GranteeAccess", OtherRights.shortened(sources ?? [])) { $0.string($1) }
+            json.array("PersonalLogins", logins) { json, login in
+                json.object { json in
+                    json.member("Name", login.name)
+                    json.member("SessionsMayRemain", ifPresent: login.sessionsMayRemain)
+                }
+            }
         }
     }
 

@@ -27,7 +27,8 @@ struct ResourceAllows {
         )
     }
 
-    /// Returns summaries of the Allow statements and KMS grants that name the role that all people share, by resource ARN.
+    /// Returns summaries of the Allow statements and KMS grants that name the role that all people share, or
+    /// everybody, by resource ARN.
     func byResource() throws -> [String: [String]] {
         guard let role = identities.grantRole else { return [:] }
         var summaries: [String: [String]] = [:]
@@ -42,7 +43,8 @@ struct ResourceAllows {
         return summaries
     }
 
-    /// Returns the ARNs of the account's other roles whose trust policies name the role that all people share.
+    /// Returns the ARNs of the account's other roles whose trust policies name the role that all people share, or
+    /// everybody.
     func trustingRoleARNs() throws -> [String] {
         guard let role = identities.grantRole else { return [] }
         return try trustPolicies(naming: role).map(\.arn).filter {

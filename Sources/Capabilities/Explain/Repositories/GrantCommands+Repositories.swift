@@ -59,10 +59,10 @@ extension AccessCommands.Grant {
 
 extension AccessCommands.Revoke {
     /// - Returns: Why the role stays; nil if it is gone, so that no access can remain.
-    func deleteIfUnused(_ role: RepositoryRole) async -> String? {
+    func deleteIfUnused(_ role: RepositoryRole) async -> RepositoryRole.KeptReason? {
         do { return try await role.deleteIfUnused() } catch {
             FileHandles.printToStandardError("Warning: \(role.grantee.displayName) was not deleted: \(error)")
-            return "it could not be deleted"
+            return .init(text: "it could not be deleted")
         }
     }
 }

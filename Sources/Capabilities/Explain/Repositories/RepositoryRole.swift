@@ -13,6 +13,19 @@ struct RepositoryRole {
         let existing: RepositoryTrust?
     }
 
+    /// Why a role outlasts a revocation.
+    struct KeptReason {
+        /// Continues "since".
+        let text: String
+        /// How many policies the ``text`` names.
+        var policyCount = 0
+
+        var sentences: String {
+            let use = policyCount == 0 ? "" : " and use \(policyCount == 1 ? "that policy" : "those policies")"
+            return "The role stays, since \(text). Its jobs can still get sessions\(use)."
+        }
+    }
+
     let trust: RepositoryTrust
     let client: APIClient
     let partition: String
@@ -64,14 +77,18 @@ struct RepositoryRole {
     /// The provider stays, since other roles may trust it.
     ///
     /// - Returns: Why the role stays; nil if it is gone.
-    func deleteIfUnused() async throws -> String? {
+    func deleteIfUnused() async throws -> KeptReason? {
         guard let role = try await fetchRole() else { return nil }
         let policies = try await grantee.inlinePolicyNames() + grantee.attachedPolicyARNs()
         guard policies.isEmpty else {
-            return "it has the \(policies.count == 1 ? "policy" : "policies") \(policies.joined(separator: ", "))"
+            let noun = policies.count == 1 ? "policy" : "policies"
+            return KeptReason(
+                text: "it has the \(noun) \(policies.joined(separator: ", "))", policyCount: policies.count)
         }
-        guard storedTrust(of: role) != nil else { return "its trust policy was edited" }
-        guard role.text("PermissionsBoundaryArn") == nil else { return "it has a permissions boundary" }
+        guard storedTrust(of: role) != nil else { return KeptReason(text: "its trust policy was edited") }
+        guard role.text("PermissionsBoundaryArn") == nil else {
+            return KeptReason(text: "it has a permissions boundary")
+        }
         try await client.iam("DeleteRole", ["RoleName": trust.roleName], isIdempotent: true, ignoring: "NoSuchEntity")
         return nil
     }

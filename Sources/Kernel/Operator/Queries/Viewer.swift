@@ -95,6 +95,11 @@ package struct Viewer: Sendable {
     }
 }
 
+extension Viewer {
+    /// The caller of an operation that shows only the caller's own account.
+    package init(inAccountOf call: Call) { self.init(call: call, canSeeCluster: false) }
+}
+
 /// A component that recognizes one type of resource by its ARN, for ``Viewer/canDescribe(_:)``.
 package protocol DescribePermissionSource: Component {
     /// - Returns: The action and resource to authorize, or nil for an ARN of another type.
