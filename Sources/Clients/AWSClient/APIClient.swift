@@ -81,10 +81,29 @@ package struct APIClient: Sendable {
 
     /// Fetches new credentials. Tries each node once, if they come from the cluster.
     package func fetchCredentials() async throws(ClientFailure) -> AccessCredentials {
+        try await makeFetcher().fetch()
+    }
+
+    /// Whether this client signs with the key, or assumes its role with it; false if it gets no credentials. What it
+    /// fetches to find out is kept for the next call, since fetching may prompt.
+    package func usesKey(_ accessKeyID: String) async -> Bool {
+        switch settings.identity.root {
+        case .external, .login: break
+        default: return (try? settings.identity.root.userCredentials())?.accessKeyID == accessKeyID
+        }
+        let isSourceKey = Mutex(false)
+        var fetcher = makeFetcher()
+        fetcher.onSourceKey = { id in isSourceKey.withLock { $0 = $0 || id == accessKeyID } }
+        let credentials = try? await fetcher.fetch()
+        cache.credentials.withLock { $0 = credentials }
+        return credentials?.accessKeyID == accessKeyID || isSourceKey.withLock { $0 }
+    }
+
+    private func makeFetcher() -> CredentialsFetcher {
         let timeout = timeout(canFailOver: settings.endpoints(for: "sts").count > 1)
         var fetcher = CredentialsFetcher(settings: settings, responseTimeout: timeout)
         fetcher.failover = failover
-        return try await fetcher.fetch()
+        return fetcher
     }
 
     /// Sends a signed request to the first node that can serve it.

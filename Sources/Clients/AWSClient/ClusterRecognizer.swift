@@ -48,13 +48,15 @@ package struct ClusterRecognizer: Sendable {
         return await isNode == true ? .cluster : isPlainHTTP ? .otherServer : .unknown
     }
 
-    /// A server gets a request only if a CA that the client trusts has issued its certificate, for whatever name.
+    /// Any certificate will do, since a proxy may end TLS with its own. The request has no credentials, and a server
+    /// that offers a copy of the CA can only cause keys to be hidden.
     private func offersClusterCA(_ endpoint: APIEndpoint) async throws -> Bool {
         let context = try tls.context()
+        let unverified = try TLSContext.unverifiedClient()
         let offered: [Certificate]
-        do { offered = try await endpoint.offeredCAs(context: context) } catch {
-            guard error.certificateError != nil || error.isResponseTooLong else { throw error }
-            offered = error.isNameMismatch ? try await endpoint.offeredCAs(context: .unverifiedClient()) : []
+        do { offered = try await endpoint.offeredCAs(context: unverified) } catch {
+            guard error.isResponseTooLong else { throw error }
+            return false
         }
         guard !offered.isEmpty else { return false }
         let own = try await nodes.firstResponse { node async throws(ClientFailure) in

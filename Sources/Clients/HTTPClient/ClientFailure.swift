@@ -20,8 +20,6 @@ package struct ClientFailure: Error, CustomStringConvertible {
     package private(set) var isCallerRejected = false
     /// The reason that the server's certificate is untrusted, if that caused the failure.
     package var certificateError: String?
-    /// Whether the server's certificate has a trusted issuer, but is for other names.
-    package private(set) var isNameMismatch = false
     /// Whether the response exceeded the connection's size limit.
     package private(set) var isResponseTooLong = false
     /// Whether the connection failed, other than by a timeout, a size limit or a change in DNS.
@@ -78,10 +76,6 @@ package struct ClientFailure: Error, CustomStringConvertible {
         description = "no answer from \(endpoint.url): \(Self.reason(error, advice: advice))"
         isRetryable = true
         certificateError = Self.certificateError(in: error)
-        if case .peerCertificateRejected(let result)? = (error as? TLSError)?.code {
-            // OpenSSL's X509_V_ERR_HOSTNAME_MISMATCH and X509_V_ERR_IP_ADDRESS_MISMATCH. It builds the chain first.
-            isNameMismatch = result == 62 || result == 64
-        }
         isResponseTooLong = error as? NIOHTTPObjectAggregatorError == .frameTooLong
         let causes = (error as? NIOConnectionError)?.connectionErrors.map(\.error) ?? [error]
         isDNSChange = causes.contains { $0 is DNSChangeError }

@@ -135,7 +135,7 @@ package struct RunCommand: AsyncParsableCommand {
         // Process 1 would lose a SIGTERM that arrives while the connection's variables are checked.
         let earlySignals = getpid() == 1 ? try CaughtSignals() : nil
         let connection = await ConnectionVariables(
-            client.settings, source: source, handling: handling, keepsCredentials: keepCredentials)
+            client, source: source, handling: handling, keepsCredentials: keepCredentials)
         if let warning = connection.unansweredWarning { logger.warning("\(warning)") }
         if keepCredentials, secrets.connectionVariables == nil, handling == .drop, !connection.passesAWSVariables {
             logger.warning(

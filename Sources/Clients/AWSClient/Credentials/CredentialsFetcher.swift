@@ -14,6 +14,8 @@ package struct CredentialsFetcher: Sendable {
     package var unknownCAAdvice = ClientTLS.clusterAdvice
     /// Orders the STS endpoints. A client passes its own, so that a renewal does not wait for a node known to hang.
     var failover = Failover(tls: ClientTLS())
+    /// Gets the ID of each key that assumes a role.
+    var onSourceKey: (@Sendable (String) -> Void)?
     private let responseTimeout: TimeAmount
 
     package init(settings: ClientSettings, responseTimeout: TimeAmount = .seconds(20)) {
@@ -71,7 +73,10 @@ package struct CredentialsFetcher: Sendable {
                 throw job.advice(forErrorCode: error.code, token: token, account: role.account).map(error.withAdvice)
                     ?? error
             }
-        default: return try await send(form + [("Action", "AssumeRole")], as: try await credentials(of: source))
+        default:
+            let sourceCredentials = try await credentials(of: source)
+            onSourceKey?(sourceCredentials.accessKeyID)
+            return try await send(form + [("Action", "AssumeRole")], as: sourceCredentials)
         }
     }
 

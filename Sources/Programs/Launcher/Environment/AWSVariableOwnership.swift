@@ -11,7 +11,7 @@ struct AWSVariableOwnership {
     private(set) var endpointVariables: Set<String> = []
     /// The variables that select a profile of the cluster.
     private(set) var profileVariables: Set<String> = []
-    /// Whether a profile shows that `AWS_ACCESS_KEY_ID` is a key of the cluster.
+    /// Whether `AWS_ACCESS_KEY_ID` is the key that `run` uses, or a profile shows that it is a key of the cluster.
     private(set) var isKeyOfCluster = false
     /// The settings whose servers may be the cluster, but do not answer.
     private(set) var unansweredSettings: Set<String> = []
@@ -21,7 +21,8 @@ struct AWSVariableOwnership {
     private let asksServers: Bool
     private var verdicts: [String: ClusterRecognizer.Verdict] = [:]
 
-    init(_ settings: ClientSettings, source: ClientSettingsSource, keepsCredentials: Bool) async {
+    init(_ client: APIClient, source: ClientSettingsSource, keepsCredentials: Bool) async {
+        let settings = client.settings
         recognizer = ClusterRecognizer(settings)
         asksServers =
             settings.isIndependentOfAWS && !keepsCredentials
@@ -36,8 +37,7 @@ struct AWSVariableOwnership {
         }
         for setting in endpoints where await namesCluster([setting]) { endpointVariables.insert(setting.origin) }
         let exportedKeyID = EnvironmentVariables.text("AWS_ACCESS_KEY_ID")
-        isKeyOfCluster =
-            exportedKeyID != nil && (try? settings.identity.root.userCredentials())?.accessKeyID == exportedKeyID
+        if let exportedKeyID, settings.isIndependentOfAWS { isKeyOfCluster = await client.usesKey(exportedKeyID) }
         // With a job's token, no profile is read.
         if case .job = settings.identity { return }
         for variable in Self.profileNames {

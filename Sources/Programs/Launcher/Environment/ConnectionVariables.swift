@@ -25,10 +25,11 @@ struct ConnectionVariables: Sendable {
     private var names: Set<String> = []
     private var credentialNames: Set<String>
 
-    init(_ settings: ClientSettings, source: ClientSettingsSource, handling: Handling?, keepsCredentials: Bool) async {
+    init(_ client: APIClient, source: ClientSettingsSource, handling: Handling?, keepsCredentials: Bool) async {
+        let settings = client.settings
         blocksFallbackProfile = source.mayFallBackElsewhere
         self.handling = handling
-        let ownership = await AWSVariableOwnership(settings, source: source, keepsCredentials: keepsCredentials)
+        let ownership = await AWSVariableOwnership(client, source: source, keepsCredentials: keepsCredentials)
         names = ownership.endpointVariables
         passesAWSVariables = settings.isIndependentOfAWS && names.isEmpty && !ownership.isKeyOfCluster
         credentialNames = EnvironmentVariables.credentialNames.union(settings.identity.fileVariables)
