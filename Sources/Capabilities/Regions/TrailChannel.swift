@@ -47,16 +47,23 @@ extension ReplicasCapability: RegionSharingSource {
         try node.store.replicas.region(region)?.lastPromotion?.at.millisecondsSince1970
     }
 
-    package func regionSharing() throws -> [RegionSharing] {
+    package func regionSharing(itemCountMax: Int) throws -> [RegionSharing] {
         let store = node.store
         let names = try store.replicas.regions().map(\.region.name)
         guard !names.isEmpty else { return [] }
         var regions = Dictionary(uniqueKeysWithValues: try names.map { ($0, try accountsAndRules(sharedWith: $0)) })
         try store.environment.read { txn in
-            try store.replicas.forEachReplication(in: txn) { row in
+            var itemCount = 0
+            try store.scan(ReplicationRow.all, in: txn) { _, row in
+                itemCount += 1
+                guard itemCount <= itemCountMax else {
+                    for name in names { regions[name]?.names.formUnion(RegionSharing.Names.all) }
+                    return .stop
+                }
                 let item = RegionSharing.Names(row.resource)
                 for region in row.replication.otherRegions { regions[region]?.names.insert(item) }
                 if let home = row.replication.primaryRegion { regions[home]?.homeNames.insert(item) }
+                return .continue
             }
         }
         return names.compactMap { regions[$0] }
@@ -79,9 +86,8 @@ extension ReplicasCapability: RegionSharingSource {
         for record in try store.standby.records(.outgoing) + store.standby.records(.incoming)
         where record.region == region {
             for rule in record.rules {
-                let texts = [rule.prefix, "ssm:/" + rule.prefix.trimmingPrefix("/")]
                 sharing.names.formUnion(
-                    texts.map { .init(account: rule.account?.description, text: $0, isPrefix: true) })
+                    RegionSharing.Names.underRule(prefix: rule.prefix, account: rule.account?.description))
             }
         }
         return sharing

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import json
 import re
+import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -11,12 +15,14 @@ from support.cluster import Cluster
 from support.failover_calls import create, error_of, populate, promote, wait_for_replicas
 from support.keys import new_account_root
 from support.marks import LONG
+from support.node import plain_environment
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions, share_accounts
 from support.release import previous_executable
 from support.remote import run_remote
 from support.review import as_root, moment, on_node, report
 from support.standby import wait_for_value
 from support.switch_over import add_rule, switch_over
+from support.trail_gaps import prune_trail
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("audit", "replicas"), LONG]
@@ -171,8 +177,102 @@ def test_a_replica_on_request_counts_after_it_and_its_region_are_removed(make_re
 
     regions.region_command(home, "remove", AWAY)
     assert "it was paired until" in gaps(home, *USAGE, "shared")[AWAY]
+    assert "it was paired until" in gaps(home, *USAGE)[AWAY] and not gaps(home, *USAGE, "same")
     assert not gaps(home, *USAGE, "--since", moment())
     assert not gaps(home, *USAGE, "--since", "20d", "--until", "10d")
+
+
+def test_a_removed_region_counts_only_for_what_it_may_have_had(make_regions):
+    regions = make_regions()
+    home, away = regions.home, regions.away
+    start = moment()
+    create(home, "dev/db")
+    sign_ins = ("audit", "search", "--action", "SignIn", "--since", start)
+    regions.region_command(home, "remove", AWAY)
+    assert not gaps(home, *USAGE, "--unused") and not gaps(home, *sign_ins)
+
+    regions.region_command(away, "remove", HOME)
+    regions.pair(home, away)
+    share_accounts(regions)
+    add_rule(regions, "prod/db")
+    for node, other in ((home, AWAY), (away, HOME)):
+        regions.region_command(node, "remove", other)
+        assert other in gaps(node, *sign_ins)
+        # A rule also covers the names that only the other region has seen.
+        for name in ("prod/db", "prod/unseen", "ssm:/prod/unseen"):
+            assert other in gaps(node, "audit", "search", "--secret", name, "--since", start), name
+    assert not gaps(home, *USAGE, "dev/db", "--unused")
+    assert "ask about a later period" in on_node(home)(*USAGE, "--unused").stderr
+    assert not gaps(home, *USAGE, "--unused", "--since", moment())
+
+
+@pytest.mark.parametrize("loss", ["pruned", "switched off", None])
+def test_a_removed_region_counts_if_the_trail_cannot_tell_what_it_had(make_regions, loss):
+    regions = make_regions()
+    home = regions.home
+    create(home, "db")
+    if loss == "pruned":
+        prune_trail(home)
+    assert on_node(home)("audit", "enable").returncode == 0
+    home.stop()
+    # The flag would override the switch.
+    del home.options[home.options.index("--audit") : home.options.index("--audit") + 2]
+    home.start(same_port=True)
+    if loss == "switched off":
+        for verb in ("disable", "enable"):
+            assert on_node(home)("audit", verb).returncode == 0
+    time.sleep(1)
+    start = moment()
+    regions.region_command(home, "remove", AWAY)
+    assert (AWAY in gaps(home, *USAGE, "db", "--since", start)) == bool(loss)
+
+
+def test_every_pattern_that_finds_a_read_in_the_standby_is_a_gap(make_regions):
+    regions = make_regions()
+    share_accounts(regions)
+    populate(regions)
+    start = moment()
+    regions.away.client(service="ssm").get_parameter(Name="/app/db")
+    for pattern in (
+        "arn:aws:*:*:*:parameter/app/*",
+        "arn:aws:s?m:*:*:parameter/app/db",
+        "*:parameter/app/db",
+        "arn:*",
+        "arn:*:parameter/*",
+        f"arn:aws:ssm:{HOME}:*",
+        f"*:{HOME}:*:parameter/app/db",
+    ):
+        assert AWAY in gaps(regions.home, "audit", "search", "--since", start, "--secret", pattern), pattern
+    for pattern in ("*:parameter/other/*", "*:secret:app/*", "arn:aws:kms:*:*:key/*"):
+        assert not gaps(regions.home, "audit", "search", "--since", start, "--secret", pattern), pattern
+
+
+def test_a_question_without_a_period_hardly_waits(make_regions):
+    regions = make_regions()
+    regions.create_replicated("db", "1")
+    run = on_node(regions.home)
+    assert not run("audit", "search").stderr
+    regions.away.pause()
+    try:
+        started = time.monotonic()
+        done = run("audit", "search")
+        assert time.monotonic() - started < 3
+    finally:
+        regions.away.resume()
+    assert done.returncode == 0 and f"Records of region {AWAY} may be missing" in done.stderr, done
+
+
+def test_a_question_without_a_period_misses_no_replica_among_many(make_regions):
+    regions = make_regions()
+    client = regions.home.client()
+    names = [f"db-{number:04}" for number in range(1_010)]
+    with ThreadPoolExecutor(8) as pool:
+        replicas = {"SecretString": "1", "AddReplicaRegions": [{"Region": AWAY}]}
+        list(pool.map(lambda name: client.create_secret(Name=name, **replicas), names))
+    regions.wait_until_delivered(regions.home)
+    regions.away.client().get_secret_value(SecretId=names[-1])
+    search = ("audit", "search", "--secret", names[-1])
+    wait_for(lambda: "it has served" in on_node(regions.home)(*search).stderr, ARRIVES_SECONDS, "the note")
 
 
 @pytest.mark.parametrize("is_planned", [True, False])
@@ -208,10 +308,38 @@ def test_a_standby_of_the_last_release_is_a_gap_and_still_gets_changes(make_regi
     assert "until it is upgraded" in gaps(regions.home, *USAGE, "db")[AWAY]
     regions.home.client().put_secret_value(SecretId="db", SecretString="2")
     wait_for_value(regions.away, "db", "2")
-    # This release's commands work with that node, which cannot check other regions.
-    for run in (on_node(regions.away), as_root(regions.away)):
-        for words in ((*USAGE, "db"), ("access", "who-can", "d*")):
-            assert run(*words).returncode == 0
+    # That node cannot check other regions, so this release's commands name them all.
+    questions = ((*USAGE, "db"), ("access", "who-can", "d*"), ("audit", "search", "--since", "1h"))
+    runners = (on_node(regions.away), as_root(regions.away))
+    for run in runners:
+        for words in questions:
+            done = run(*words)
+            assert done.returncode == 2 and done.stderr.count(f"region {HOME} may be missing") == 1, done
+        assert run("audit", "search").returncode == 0
+    regions.region_command(regions.away, "remove", HOME)
+    for run in runners:
+        assert run(*questions[2]).returncode == 0
+
+
+def test_a_client_of_the_last_release_learns_of_the_gap(make_regions):
+    regions = make_regions()
+    regions.create_replicated("db", "1")
+
+    def run_old(*words):
+        environment = plain_environment() | regions.home.client_environment()
+        command = [previous_executable("--last"), *words]
+        return subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+
+    readers = (*USAGE, "db", "--readers", "--format", "json")
+    assert json.loads(run_old(*readers).stdout)["is_complete"] is True
+    regions.away.client().get_secret_value(SecretId="db")
+    sentence = f"Records of region {AWAY} may be missing"
+    for run in (run_old, as_root(regions.home)):
+        for words in (readers, ("audit", "search", "--since", "1h")):
+            done = run(*words)
+            assert done.returncode == 2 and done.stderr.count(sentence) == 1, done
+        assert json.loads(run(*readers).stdout)["is_complete"] is False
+        assert run(*USAGE, "--unused").stderr.count(sentence) == 1
 
 
 def test_every_node_reaches_the_other_region_also_after_an_election(tmp_path, request, make_regions):

@@ -13,7 +13,7 @@ struct GetAuditCost: TrailAdminQuery {
         let count: Int
     }
 
-    struct Answer: Codable, Sendable, PagedAnswer {
+    struct Answer: Codable, Sendable, PagedAnswer, TrailPage {
         /// Existing secrets, counted by creation day.
         var secrets: [Count] = []
         /// Secrets Manager calls, counted by the caller's account.
@@ -26,6 +26,7 @@ struct GetAuditCost: TrailAdminQuery {
     static let command = "cost"
 
     var nextToken: String?
+    var hasPeriod: Bool { false }
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
         var cursor = try nextToken.map(TallyCursor.init) ?? TallyCursor(since: .min, client)

@@ -31,7 +31,7 @@ struct GetSecretUsage: TrailAdminQuery {
         var lastRead: String
     }
 
-    struct Answer: Codable, Sendable, PagedAnswer {
+    struct Answer: Codable, Sendable, PagedAnswer, TrailPage {
         let since: String
         /// The first time after the period; nil if it has no end.
         var until: String?
@@ -59,6 +59,7 @@ struct GetSecretUsage: TrailAdminQuery {
     /// If true, it is no error that nothing matches now, since the reads may be of deleted secrets.
     var includeDeleted: Bool?
     var nextToken: String?
+    var hasPeriod: Bool { true }
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
         guard (1...Self.daysMax).contains(days ?? 30) else {
@@ -78,6 +79,8 @@ struct GetSecretUsage: TrailAdminQuery {
                 query: try readsQuery(of: secret.map(RegionGapQuery.inAnyRegion), by: callers), names: [secret ?? "*"])
             (question.query.since, question.query.until) = (cursor.since, cursor.until ?? .max)
             try await page.gaps.addRegions(for: question, of: client, for: viewer)
+            // With `--unused`, a client before release 0.13.0 drops the interruptions, but prints the notes.
+            page.gaps.notes += page.gaps.regions?.map(\.sentence) ?? []
             if selection.isForParameters, client.overview.countsKmsReads != true {
                 page.gaps.interruptions?.append(
                     "Until 'conclave cluster upgrade' has run, some nodes may not count the reads through KMS.")

@@ -16,7 +16,7 @@ package struct SearchAuditRecords: TrailAdminQuery {
         case follow
     }
 
-    package struct Answer: Codable, Sendable, PagedAnswer {
+    package struct Answer: Codable, Sendable, PagedAnswer, TrailPage {
         var records: [FoundRecord] = []
         /// Returned instead of ``records`` if the search only counts.
         var intervals: [MatchCounts.Interval]?
@@ -99,6 +99,7 @@ package struct SearchAuditRecords: TrailAdminQuery {
     /// before release 0.13.0 refuse it.
     var subject: Subject?
     var nextToken: String?
+    var hasPeriod: Bool { (since ?? until) != nil && order != .follow }
 
     package init(principal: String?, secret: String?, action: String?, outcome: String?, requestId: String?) {
         self.principal = principal
@@ -148,6 +149,7 @@ package struct SearchAuditRecords: TrailAdminQuery {
             page.gaps.notes += try Self.values(action, actions).compactMap { client.trailSetting?.typoHint(about: $0) }
         }
         page.gaps.add(search, for: viewer)
+        if nextToken == nil { page.gaps.checkedRegions = client.overview.findsRegionGaps }
         // A request is answered in one region only.
         if nextToken == nil, query.request == nil || page.records.isEmpty {
             let question = try regionGapQuery(during: query, knownActions: client.trailSetting?.actions ?? [], viewer)

@@ -9,12 +9,18 @@ internal import State
 
 /// An admin query that reads the audit trails. The same code runs in a node for API callers, and in the CLI when it
 /// uses the admin socket.
-protocol TrailAdminQuery: AdminQuery {
+protocol TrailAdminQuery: AdminQuery where Answer: TrailPage {
     /// The command name that is audited when the query runs over the admin socket.
     static var command: String { get }
     var nextToken: String? { get }
+    var hasPeriod: Bool { get }
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer
+}
+
+/// One page of the answer to a ``TrailAdminQuery``.
+protocol TrailPage {
+    var gaps: TrailGaps { get set }
 }
 
 /// Runs audit queries for one CLI command, and reports gaps in their results.
@@ -36,8 +42,14 @@ package struct TrailReader {
     }
 
     func run<Query: TrailAdminQuery>(_ query: Query) async throws -> Query.Answer {
-        guard let client else { return try await transport.send(query) }
-        return try await query.answer(for: .operator, from: client)
+        var page =
+            if let client { try await query.answer(for: .operator, from: client) } else {
+                try await transport.send(query)
+            }
+        if query.nextToken == nil, query.hasPeriod, page.gaps.checkedRegions != true {
+            page.gaps.add(await transport.pairedRegions().map { RegionGap($0, .ownEarlierRelease) })
+        }
+        return page
     }
 
     /// Prints a page's gaps to standard error, skipping those that were already reported.
@@ -82,17 +94,21 @@ package struct TrailGaps: Codable, Sendable {
     private(set) var missing: [Missing] = []
     /// Notes for the user, as complete sentences.
     var notes: [String] = []
-    /// Sentences about the times in which calls were not recorded; nil if they were not checked.
+    /// Sentences about the times in which calls were not recorded; nil if they were not checked. It also has those of
+    /// ``regions``, which clients before release 0.13.0 do not read.
     var interruptions: [String]?
     /// The other regions whose records are not included; nil if there are none.
     private(set) var regions: [RegionGap]?
+    /// True on a first page, unless the node runs a release before 0.13.0, which ignores other regions.
+    var checkedRegions: Bool?
 
     package var hasMissingRecords: Bool { !missing.isEmpty || interruptions?.isEmpty == false || regions != nil }
     /// Whether a later search may find all the missing records.
     package var isRetryable: Bool { !missing.isEmpty && !missing.contains { $0.isPermanent == true } }
     package var sentences: [String] {
-        notes + (interruptions ?? []) + missing.map { "Records of node \($0.node) may be missing: \($0.reason)." }
-            + (regions ?? []).map(\.sentence)
+        let regionSentences = (regions ?? []).map(\.sentence)
+        return (notes + (interruptions ?? [])).filter { !regionSentences.contains($0) }
+            + missing.map { "Records of node \($0.node) may be missing: \($0.reason)." } + regionSentences
     }
 
     /// Adds what a search has left out.
@@ -118,8 +134,14 @@ package struct TrailGaps: Codable, Sendable {
         var question = question
         question.viewerAccount = viewer.onlyAccount?.description
         let gaps = try await client.regionGaps(for: question)
-        guard question.hasPeriod else { return notes += gaps.map(\.sentence) }
-        if !gaps.isEmpty { regions = gaps }
+        checkedRegions = client.overview.findsRegionGaps
+        if question.hasPeriod { add(gaps) } else { notes += gaps.map(\.sentence) }
+    }
+
+    fileprivate mutating func add(_ gaps: [RegionGap]) {
+        guard !gaps.isEmpty else { return }
+        regions = gaps
+        interruptions = (interruptions ?? []) + gaps.map(\.sentence)
     }
 
     /// Adds the times in a period in which the trail was off, or could not be written.

@@ -9,11 +9,14 @@ struct RegionGap: Codable, Equatable, Sendable {
         case home
         case formerHome(until: Int64)
         case served, unreachable, earlierRelease, incompleteTrail, slowSearch
+        /// The node that answers runs a release before 0.13.0.
+        case ownEarlierRelease
         case removed(at: Int64)
     }
 
     let region: String
     let reason: String
+    let advice: String
 
     init(_ region: String, _ cause: Cause) {
         self.region = region
@@ -25,13 +28,19 @@ struct RegionGap: Codable, Equatable, Sendable {
             case .served: "it has served such calls"
             case .unreachable: "it does not answer"
             case .earlierRelease: "it cannot say what it has served until it is upgraded"
+            case .ownEarlierRelease: "this cluster cannot check what it has served until both are upgraded"
             case .incompleteTrail: "its own audit trail is incomplete"
             case .slowSearch: "the search of its audit trail takes too long"
             case .removed(let time): "it was paired until \(UTCTime(millisecondsSince1970: time).text)"
             }
+        advice =
+            switch cause {
+            case .removed: "Ask there too, or search its audit archive. If both are gone, ask about a later period."
+            default: "Ask there too."
+            }
     }
 
-    var sentence: String { "Records of region \(region) may be missing: \(reason). Ask there too." }
+    var sentence: String { "Records of region \(region) may be missing: \(reason). \(advice)" }
 }
 
 /// What a reader of the trail wants to know, in the terms that decide which other regions matter to it.
@@ -49,7 +58,7 @@ struct RegionGapQuery: Codable, Sendable {
     /// If true, a home is a gap only if its trail has matching records, or cannot be searched.
     var searchesHome = false
 
-    var hasPeriod: Bool { query.since != .min || query.until != .max }
+    var hasPeriod: Bool { query.hasPeriod }
 
     func includes(account: String?) -> Bool {
         guard let account else { return true }
@@ -57,18 +66,35 @@ struct RegionGapQuery: Codable, Sendable {
     }
 
     func filter(_ shared: Set<RegionSharing.Names>) -> Set<RegionSharing.Names> {
-        // Keys, functions and other resources belong to one region.
-        let selections = names?.filter { ARN($0).map { ["secretsmanager", "ssm", "*"].contains($0.service) } ?? true }
-            .map(ValueSelection.init)
+        let selections = names?.flatMap(Self.selections)
         return shared.filter { includes(account: $0.account) && selections?.contains(where: $0.overlaps) != false }
+    }
+
+    /// Returns the secrets and parameters that a filter on resources may match.
+    private static func selections(of text: String) -> [ValueSelection] {
+        let selection = ValueSelection(text)
+        let fields = ARN.fields(ofPattern: NameSelection(text).name)
+        guard selection.isARN, !["secretsmanager", "ssm"].contains(fields.dropFirst(2).first) else {
+            return [selection]
+        }
+        // A wildcard can span colons, so one in or before the service's place leaves the service open.
+        if fields.prefix(3).contains(where: TextPattern.hasWildcard) {
+            return ["*", "ssm:/*"].map(ValueSelection.init)
+        }
+        // Keys, functions and other resources belong to one region.
+        return ARN(text) == nil ? [selection] : []
     }
 
     /// Rewrites a filter on resources so that it also selects the replicas in other regions.
     static func inAnyRegion(_ text: String) -> String {
         var fields = ARN.fields(ofPattern: NameSelection(text).name)
         // The filter for a secret's exact ARN ignores the region already.
-        guard fields.count > 5, fields[2] != "secretsmanager" || TextPattern.hasWildcard(text) else { return text }
-        fields[3] = "*"
+        guard TextPattern.hasWildcard(text) ? fields.count > 1 : fields.count > 5 && fields[2] != "secretsmanager"
+        else { return text }
+        // After a wildcard that spans colons, the region is in an earlier field, where only its hyphens show it.
+        for index in fields.indices.dropLast() where index == 3 || index < 3 && fields[index].contains("-") {
+            fields[index] = "*"
+        }
         return fields.joined(separator: ":")
     }
 }

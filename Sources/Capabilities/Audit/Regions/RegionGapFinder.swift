@@ -13,19 +13,24 @@ struct RegionGapFinder {
     /// The times of one region's pairing, in milliseconds since 1970, as far as this region's trail has them.
     private struct Pairing {
         var startedAt: Int64?
-        /// The pairings that have ended.
+        /// The pairings that have ended, oldest first.
         var removed: [(startedAt: Int64?, endedAt: Int64)] = []
     }
 
     /// How long a question about a period waits for a link, which a new leader needs a moment to open.
     private static let linkTimeout = Swift.Duration.seconds(2)
+    /// How many replicated items a question without a period reads. The console asks one on each visit.
+    private static let itemCountMaxWithoutPeriod = 1_000
 
     let node: NodeContext
     let client: AuditClient
     let question: RegionGapQuery
 
     func gaps() async throws -> [RegionGap] {
-        let regions = try await runBlocking { [node] in try node.regionSharingSource?.regionSharing() ?? [] }
+        let itemCountMax = question.hasPeriod ? .max : Self.itemCountMaxWithoutPeriod
+        let regions = try await runBlocking { [node] in
+            try node.regionSharingSource?.regionSharing(itemCountMax: itemCountMax) ?? []
+        }
         let pairings = question.hasPeriod ? try await pairings() : [:]
         let tasks = regions.map { sharing in
             Task { try await cause(in: sharing, pairedAt: pairings[sharing.region]?.startedAt) }
@@ -38,7 +43,11 @@ struct RegionGapFinder {
             let removal = pairing.removed.last {
                 $0.startedAt ?? .min <= question.query.until && $0.endedAt >= question.query.since
             }
-            if let removal { gaps.append(RegionGap(region, .removed(at: removal.endedAt))) }
+            guard let removal else { continue }
+            // Replicas outlast a pairing, so what an earlier one shared counts too.
+            if try await mayHaveShared(with: region, from: pairing.removed[0].startedAt, to: removal.endedAt) {
+                gaps.append(RegionGap(region, .removed(at: removal.endedAt)))
+            }
         }
         return gaps
     }
@@ -58,7 +67,12 @@ struct RegionGapFinder {
         if home == nil, let pairedAt { query.since = max(query.since, pairedAt) }
         guard query.since <= query.until else { return nil }
 
-        names.formUnion(question.filter(try await formerlyShared(besides: sharing)))
+        if !question.hasPeriod {
+            // The search is short, and recent calls matter most.
+            query.isNewestFirst = true
+        } else if !RegionSharing.Names.all.isSubset(of: sharing.names) {
+            names.formUnion(question.filter(try await replicated(with: sharing.region, since: question.query.since)))
+        }
         guard !names.isEmpty || !accounts.isEmpty else { return nil }
         guard sharing.canAnswer else { return home?.cause ?? .earlierRelease }
         try query.require(callFor: client.overview.region, on: names, orIn: accounts)
@@ -94,17 +108,57 @@ struct RegionGapFinder {
         return pairings
     }
 
-    /// Returns the items that the region may have had in the period, and that the state has forgotten. The end of a
-    /// replica leaves a record, like each of its changes. If one page does not hold all of those, returns all names.
-    private func formerlyShared(besides sharing: RegionSharing) async throws -> Set<RegionSharing.Names> {
-        let allNames = Set(["", "ssm:/"].map { RegionSharing.Names(account: nil, text: $0, isPrefix: true) })
-        guard !allNames.isSubset(of: sharing.names) else { return [] }
+    /// Whether a removed region may have had something that is in question. Only the trail still knows, so this is
+    /// true unless the trail is whole for the time of the pairing.
+    private func mayHaveShared(with region: String, from pairedAt: Int64?, to removedAt: Int64) async throws -> Bool {
+        guard let pairedAt else { return true }
         var query = AuditQuery()
-        query.since = question.query.since
+        (query.since, query.until) = (pairedAt, removedAt)
+        let homeActions = ["FollowAccounts", "AccountReceived", "PromoteRegion", "RejoinRegion", "SwitchOverRegion"]
+        query.require(oneOf: ["AddStandbyRule", "ShareAccounts"] + homeActions, in: .action)
+        query.require(oneOf: ["region", "with", "of", "from", "to"].map { "\($0)=\(region)" }, in: .detail)
+        query.require(AuditKind.write.rawValue, AuditKind.act.rawValue, in: .kind)
+        query.require(AuditOutcome.ok.rawValue, AuditOutcome.unknown.rawValue, in: .outcome)
+        var names = try await replicated(with: region, since: pairedAt)
+        var sharesAccounts = false
+        var scanner = TrailScanner(client, for: .operator)
+        let next = try await scanner.scanPage(query, from: nil) { entry in
+            let fields = entry.record.fields
+            switch fields[.action] {
+            case "AddStandbyRule": names.formUnion(Self.names(ofRule: fields))
+            case "ShareAccounts": sharesAccounts = true
+            default:
+                // The region was a home, and its standby rules are only in its own trail.
+                sharesAccounts = true
+                names = RegionSharing.Names.all
+            }
+            return true
+        }
+        if next != nil || scanner.gaps.hasMissingRecords { return true }
+        if !question.filter(names).isEmpty || sharesAccounts && question.includesAccountCalls { return true }
+        return try await !scanner.interruptions(since: Timestamp(millisecondsSince1970: pairedAt), until: removedAt)
+            .isEmpty
+    }
+
+    /// Returns what the record of an `AddStandbyRule` covers.
+    private static func names(ofRule fields: AuditFields) -> [RegionSharing.Names] {
+        func detail(_ key: String) -> String? {
+            fields.values(.detail).first { $0.hasPrefix(key) }.map { String($0.dropFirst(key.count)) }
+        }
+        return (detail("prefixes=") ?? "").split(separator: ",", omittingEmptySubsequences: false).flatMap {
+            RegionSharing.Names.underRule(prefix: String($0), account: detail("account="))
+        }
+    }
+
+    /// Returns the items whose replication with the region is in the trail, which the state may have forgotten. The end
+    /// of a replica leaves a record, like each of its changes. If one page does not hold all of those, returns all names.
+    private func replicated(with region: String, since: Int64) async throws -> Set<RegionSharing.Names> {
+        var query = AuditQuery()
+        query.since = since
         // The call's record is there at once, while a system event follows within a second or so.
         let removal = "RemoveRegionsFromReplication"
         query.require("ReplicationSent", "ReplicationReceived", removal, in: .action)
-        query.require("region=\(sharing.region)", removal, in: .detail, .action)
+        query.require("region=\(region)", removal, in: .detail, .action)
         // A filter that is refused only leaves the search wider.
         try? query.require(anyOf: question.names ?? []) { try $0.require(secret: RegionGapQuery.inAnyRegion($1)) }
         var names: Set<RegionSharing.Names> = []
@@ -116,7 +170,7 @@ struct RegionGapFinder {
             }
             return true
         }
-        return next == nil ? names : allNames
+        return next == nil ? names : RegionSharing.Names.all
     }
 
     /// Hands the question to every node, since any of them may hold the link to the region.
@@ -132,6 +186,11 @@ struct RegionGapFinder {
                 // A node without the link refuses, and one that is down holds no link.
                 Task { continuation.yield(try? await copier.sendAndDecode(id, .askRegion(region, trailQuestion))) }
             }
+            let timer = Task {
+                try await Task.sleep(for: trailQuestion.answerTimeout + .milliseconds(100))
+                continuation.finish()
+            }
+            defer { timer.cancel() }
             for await case let answer? in answers.prefix(nodes.count) { return answer }
         } while await Self.pause(before: deadline)
         return nil

@@ -5,6 +5,8 @@ internal import CommandLine
 package struct RegionSharing: Sendable {
     /// A secret, a parameter, or all of either kind with a prefix.
     package struct Names: Hashable, Sendable {
+        package static let all = Set(["", "ssm:/"].map { Names(account: nil, text: $0, isPrefix: true) })
+
         /// Nil for all accounts.
         let account: String?
         /// A secret's name, or `ssm:` and a parameter's path.
@@ -15,6 +17,11 @@ package struct RegionSharing: Sendable {
             self.account = account
             self.text = text
             self.isPrefix = isPrefix
+        }
+
+        /// Returns the secrets and the parameters that a standby rule covers.
+        package static func underRule(prefix: String, account: String?) -> [Names] {
+            [prefix, "ssm:/" + prefix.trimmingPrefix("/")].map { Names(account: account, text: $0, isPrefix: true) }
         }
 
         /// May be true for a pattern that only starts like these names.
@@ -52,7 +59,9 @@ package struct RegionSharing: Sendable {
 /// The capability that knows the paired regions.
 package protocol RegionSharingSource: Sendable {
     /// Reads the row of every replicated item, so it blocks.
-    func regionSharing() throws -> [RegionSharing]
+    ///
+    /// - Parameter itemCountMax: If there are more rows, the rest is not read, and all names count as shared.
+    func regionSharing(itemCountMax: Int) throws -> [RegionSharing]
 
     /// Returns when this region last took over from `region`, in milliseconds since 1970.
     func promotionTime(from region: String) throws -> Int64?

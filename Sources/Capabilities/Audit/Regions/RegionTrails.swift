@@ -30,7 +30,7 @@ package final class RegionTrails: Component {
     /// Forgets the answers that nobody has fetched.
     package func everySecond() {
         searches.withLock {
-            $0 = $0.filter { $1.answer == nil || .now - $1.startedAt < TrailQuestion.searchTimeout * 2 }
+            $0 = $0.filter { $1.answer == nil || .now - $1.startedAt < TrailQuestion.searchTimeoutMax * 2 }
         }
     }
 
@@ -69,7 +69,7 @@ package final class RegionTrails: Component {
     }
 
     private func search(_ question: TrailQuestion, for region: String) async throws -> TrailQuestion.Answer {
-        let client = try await AuditClient(inProcess: node, isLaterPage: false)
+        let client = try await AuditClient(inProcess: node, isLaterPage: !question.query.hasPeriod)
         return TrailQuestion.Answer(
             finding: try await finding(for: question, in: client),
             promotedAt: try node.regionSharingSource?.promotionTime(from: region))
@@ -78,7 +78,7 @@ package final class RegionTrails: Component {
     private func finding(for question: TrailQuestion, in client: AuditClient) async throws -> TrailQuestion.Finding {
         let query = question.query
         var search = try ClusterSearch(query, in: client, pageSize: 50)
-        let deadline = ContinuousClock.now + TrailQuestion.searchTimeout
+        let deadline = ContinuousClock.now + question.searchTimeout
         while let entry = await search.next(before: deadline) {
             var event = CloudTrailEvent(entry, region: client.overview.region)
             event.viewerAccount = question.viewerAccount

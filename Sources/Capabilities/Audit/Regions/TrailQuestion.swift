@@ -17,12 +17,21 @@ struct TrailQuestion: Codable, Sendable {
         var promotedAt: Int64?
     }
 
-    /// Limits the search in the answering region.
-    static let searchTimeout = Swift.Duration.seconds(15)
+    static let searchTimeoutMax = Swift.Duration.seconds(15)
 
     /// The question is repeated under the same ID until its search has ended.
     var id = UInt64.random(in: .min ... .max)
     let query: AuditQuery
     /// If set, a record matches only by the fields that this account may see.
     let viewerAccount: String?
+
+    /// Limits the search in the answering region. A question without a period only yields a note, which is not worth
+    /// a wait.
+    var searchTimeout: Swift.Duration { query.hasPeriod ? Self.searchTimeoutMax : .milliseconds(500) }
+    /// Limits the wait in the asking region.
+    var answerTimeout: Swift.Duration { query.hasPeriod ? searchTimeout + .seconds(4) : .milliseconds(1_200) }
+}
+
+extension AuditQuery {
+    var hasPeriod: Bool { since != .min || until != .max }
 }

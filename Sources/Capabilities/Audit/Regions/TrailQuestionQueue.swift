@@ -28,7 +28,7 @@ package final class TrailQuestionQueue: Sendable {
         let waiting = Waiting(region: region, json: try JSONEncoder().encode(question))
         contents.withLock { $0.questions[question.id] = waiting }
         defer { contents.withLock { $0.questions[question.id] = nil } }
-        let deadline = ContinuousClock.now + TrailQuestion.searchTimeout + Self.linkTimeout
+        let deadline = ContinuousClock.now + question.answerTimeout
         while .now < deadline {
             let (answer, polledAt) = contents.withLock { ($0.questions[question.id]?.answer, $0.polledAt[region]) }
             if let answer { return answer }

@@ -41,7 +41,6 @@ export function searchBy(filters) {
         ...page.gaps.notes,
         ...(page.gaps.interruptions ?? []),
         ...page.gaps.missing.map(({ node, reason }) => `Records of node ${node} may be missing: ${reason}.`),
-        ...(page.gaps.regions ?? []).map(({ region, reason }) => `Records of region ${region} may be missing: ${reason}. Ask there too.`),
       ],
       next: page.next_token,
     };
