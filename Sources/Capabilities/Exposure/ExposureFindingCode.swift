@@ -4,6 +4,7 @@ internal import Operator
 enum ExposureFindingCode: String, FindingCode {
     case valueNotRotated = "value-not-rotated"
     case valuePartlyRotated = "value-partly-rotated"
+    case sessionsMayRemain = "sessions-may-remain"
 
     static let topic = "Access"
 
@@ -26,6 +27,14 @@ enum ExposureFindingCode: String, FindingCode {
                     An approved access has ended, and only a part of a value that the person saw has changed.
                     """,
                 fix: "Change the rest, or store it separately if it is not confidential.")
+        case .sessionsMayRemain:
+            FindingEntry(
+                .warning, fixTouches: .production, concernsStandby: false,
+                meaning: """
+                    A [personal login](docs/use/personal-logins.md#when-the-access-does-not-end) was rotated after the \
+                    end of a grant or an offboarding, without evidence that all its sessions are closed.
+                    """,
+                fix: "Follow the finding's remedy, or end the sessions yourself. The next rotation ends the finding.")
         }
     }
 }

@@ -172,6 +172,11 @@ struct RequestTarget: ParsableArguments {
         for warning in answer.list("Warnings").compactMap(\.text) {
             FileHandles.printToStandardError("Warning: \(warning)")
         }
+        if request.rotation == "pending" {
+            FileHandles.printToStandardError(
+                "Note: what they read works until it is rotated. See the result: conclave access requests \(request.id)"
+            )
+        }
         guard request.state == "approved" else { return }
         await client.printMatchingNames(ofRequest: id, pattern: request.pattern)
     }

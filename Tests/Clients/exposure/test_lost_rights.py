@@ -14,7 +14,7 @@ from support.admin import admin_json
 from support.audit import records, wait_for_records
 from support.cluster import Cluster
 from support.copies import OldSnapshot, command_output
-from support.databases import Database, PostgreSQL
+from support.databases import Database, MariaDBWithoutPerformanceSchema, PostgreSQL
 from support.exposure import offboard, provider, version_count  # noqa: F401
 from support.findings import findings_with_code
 from support.functions import command, wait_for_event
@@ -32,6 +32,7 @@ pytestmark = pytest.mark.about("exposure", "rotation", "runner")
 
 SECONDS = 120
 FINDING = "value-not-rotated"
+REMAINING = "sessions-may-remain"
 
 
 @pytest.fixture(scope="module")
@@ -203,6 +204,38 @@ def test_lost_right_is_a_finding_until_the_login_is_rotated(server, provider, da
         with runner_for(server, database):
             wait_for(lambda: not findings_with_code(server, FINDING, arn), SECONDS, "its end", every=0.5)
         assert not session.is_open()
+
+
+@LONG
+def test_sessions_that_may_remain_are_a_finding_until_the_next_rotation(server, provider):
+    with prepared_database(MariaDBWithoutPerformanceSchema) as database, runner_for(server, database):
+        (secret,) = new_logins(server, database, "person")
+        arn = server.client().describe_secret(SecretId=secret)["ARN"]
+        person = grantee(server, provider, secret)
+        assert person.read(secret) == "ok" and not findings_with_code(server, REMAINING, arn)
+        revoke(server, "person", person.email, secret)
+        (finding,) = wait_for(lambda: findings_with_code(server, REMAINING, arn), SECONDS, "the finding", every=0.5)
+        assert person.email in finding["text"] and "performance_schema" in finding["text"]
+        assert command(server, *finding["advice"].rpartition("conclave ")[2].split()).returncode == 0
+        wait_for(lambda: not findings_with_code(server, REMAINING, arn), SECONDS, "its end", every=0.5)
+
+
+@LONG
+def test_request_for_one_login_waits_for_no_node(provider, database, tmp_path):
+    """Without short schedules, the wait for a node's records is longer than this test's."""
+    cluster = Cluster(tmp_path).start()
+    try:
+        leader, (other, _) = cluster.leader_and_others()
+        enable(leader, provider)
+        with runner_for(leader, database):
+            (secret,) = new_logins(leader, database, "person")
+            person, request = approved(leader, provider, secret)
+            with Session(database, read_login(person.sm, secret)) as session:
+                other.kill()
+                assert f"conclave access requests {request}" in access(leader, "end", request).stderr
+                assert wait_for_request(leader, request)["Rotation"] == "done" and not session.is_open()
+    finally:
+        cluster.end()
 
 
 @LONG

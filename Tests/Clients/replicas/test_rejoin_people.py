@@ -172,21 +172,26 @@ def test_a_switch_over_and_a_repeated_rejoin_end_nothing(tmp_path, provider):
         assert scene.person.read(scene.db) == "ok" and scene.person.login.renew()
 
 
+def personal_runner(node, database):
+    trust = ("--trust-file", database.authority.file)
+    return running_runner(node, node.directory / new_name(), *trust, uses_test_python=False)
+
+
 @LONG
 def test_a_personal_login_ends_although_its_region_is_lost(tmp_path, provider):
     with standby_with_people(tmp_path, provider) as regions, prepared_database(PostgreSQL) as database:
         home, away = regions.home, regions.away
 
-        def runner(node):
-            trust = ("--trust-file", database.authority.file)
-            return running_runner(node, node.directory / new_name(), *trust, uses_test_python=False)
+        def has_pending_rotation():
+            requests = call(home, None, "ListAccessRequests", IncludeEnded=True)["Requests"]
+            return any(request["Rotation"] == "pending" for request in requests)
 
         folder = new_folder(home, "shared")
         own, shared = f"{folder}/person", f"{folder}/shared"
         leaver = Person(home, provider, "staff", signs_in=False)
         put_grant(home, Person=leaver.email, Pattern=own, Approvers="leads")
         put_grant(home, Team="staff", Pattern=shared, Approvers="leads", RotateAfter=True)
-        with runner(home):
+        with personal_runner(home, database):
             add_person(home, create_function(home, database, folder), own)
             enable_rotation(home, shared)
         approver = Person(home, provider, "leads")
@@ -197,7 +202,7 @@ def test_a_personal_login_ends_although_its_region_is_lost(tmp_path, provider):
 
         with Session(database, read_login(leaver.sm, own)) as session:
             fail_over(regions)
-            with runner(away):
+            with personal_runner(away, database):
                 resume(away)
                 done = offboard(away, leaver.email, "--rotate", place="node")
                 assert f"Repeat this command in: {HOME}" in done.stdout, done
@@ -210,14 +215,35 @@ def test_a_personal_login_ends_although_its_region_is_lost(tmp_path, provider):
                     lambda: findings_with_code(home, "value-not-rotated", known["ARN"]), SECONDS, "a finding", every=0.5
                 )
                 assert f"it is a replica of {AWAY}" in finding["text"]
-                for name in (shared, own):
-                    assert command(away, "secret", "rotate", name).returncode == 0
+                assert command(away, "secret", "rotate", shared).returncode == 0
+                wait_for(lambda: not has_pending_rotation(), SECONDS, "the requests' results", every=0.5)
                 wait_for(lambda: not findings_with_code(home, "value-not-rotated"), SECONDS, "no finding", every=0.5)
 
         switch_back(regions)
         assert {leaver.read(own), leaver.read(shared)} == {ENDED}
         with pytest.raises(Refused):
             leaver.login.renew()
+
+
+@LONG
+def test_a_promotion_ends_the_approvals_of_the_lost_region(tmp_path, provider):
+    with standby_with_people(tmp_path, provider) as regions, prepared_database(PostgreSQL) as database:
+        home, away = regions.home, regions.away
+        folder = new_folder(home)
+        own, other = f"{folder}/person", f"{folder}/other"
+        person = Person(home, provider, signs_in=False)
+        put_grant(home, Person=person.email, Pattern=own, Approvers="leads")
+        with personal_runner(home, database):
+            function = create_function(home, database, folder)
+            add_person(home, function, own)
+            unrequested = add_person(home, function, other)
+        Person(home, provider, "leads").approve(person.sign_in().request(own))
+        with Session(database, read_login(person.sm, own)) as session, Session(database, unrequested) as kept:
+            fail_over(regions)
+            with personal_runner(away, database):
+                resume(away)
+                wait_for(lambda: not session.is_open(), SECONDS, "the personal login's rotation", every=0.3)
+            assert kept.is_open()
 
 
 @LONG

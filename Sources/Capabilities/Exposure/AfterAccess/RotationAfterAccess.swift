@@ -2,7 +2,6 @@ internal import API
 internal import AccessRequests
 internal import Audit
 internal import Identities
-internal import LMDB
 internal import Logging
 internal import Operator
 internal import Processes
@@ -62,8 +61,13 @@ struct RotationAfterAccess: LeaderTask {
             var activity = try await RequestActivity(
                 of: request, during: min(request.approvedAt ?? end, end)...searchedUntil, on: node)
             progress.nextSearchAt = state.now.adding(milliseconds: services.graceMilliseconds / 10)
+            let logins = try await runBlocking {
+                try personalLogins.logins(in: request.account).filter { request.covers($0.arn) }
+            }
+            // Waiting for a node's records could at best spare the person's own login.
+            let isForOneLogin = logins.count == 1 && (!request.rotatesAfter || request.pattern == logins[0].name)
             let waitsForRecords =
-                activity.gap?.isRetryable == true
+                activity.gap?.isRetryable == true && !isForOneLogin
                 && state.now < searchEnd.adding(milliseconds: services.graceMilliseconds)
             if let gap = activity.gap, !waitsForRecords {
                 try await activity.addEverything(coveredBy: request, until: searchedUntil, in: state.store)
@@ -72,7 +76,8 @@ struct RotationAfterAccess: LeaderTask {
                     progress.unrotated[name] = Self.unreadableReason
                 }
             }
-            progress.pending.merge(try await valuesToRotate(activity.accessedValues, after: request, &progress)) { $1 }
+            let values = try await valuesToRotate(activity.accessedValues, logins, after: request, &progress)
+            progress.pending.merge(values) { $1 }
             progress.isSearchFinished = !waitsForRecords && searchedUntil == searchEnd
         }
         try await state.catchUpUnlessStalled()
@@ -95,15 +100,17 @@ struct RotationAfterAccess: LeaderTask {
     /// Selects what the end of a request rotates.
     ///
     /// A personal login also counts if the person has read it by another right, which they have lost meanwhile.
+    ///
+    /// - Parameter logins: The personal logins that the request covers.
     private func valuesToRotate(
-        _ accessed: AccessedValues, after request: AccessRequestRecord, _ progress: inout RequestProgress
+        _ accessed: AccessedValues, _ logins: [PersonalLogin], after request: AccessRequestRecord,
+        _ progress: inout RequestProgress
     ) async throws -> [String: AccessedVersions] {
         let person = request.requester
-        let (logins, keptARNs) = try await runBlocking {
-            let logins = try personalLogins.logins(in: request.account).filter { request.covers($0.arn) }
-            guard !logins.isEmpty else { return (logins, Set<String>()) }
+        let keptARNs = try await runBlocking {
+            guard !logins.isEmpty else { return Set<String>() }
             let rights = try LoginRights(services)
-            return (logins, Set(try logins.filter { try rights.mayRead($0, asSubject: person.subject) }.map(\.arn)))
+            return Set(try logins.filter { try rights.mayRead($0, asSubject: person.subject) }.map(\.arn))
         }
         let lost = logins.filter { !keptARNs.contains($0.arn) }
         var values = accessed
@@ -143,17 +150,20 @@ struct RotationAfterAccess: LeaderTask {
         do {
             (loginKind, isReplica, rotatability, exposed) = try await runBlocking { [services] in
                 let exposure = services.state.store.exposure
-                let login = try exposure.store.environment.read { txn in try exposure.login(arn, in: txn) }
-                let isReplica = login?.record.primaryRegion != nil
+                let loginKind = try exposure.loginKind(of: arn)
+                let record = try exposure.secretKey(of: arn).flatMap {
+                    try exposure.store.secrets.record(at: SecretAddress(key: $0))
+                }
+                let isReplica = record?.primaryRegion != nil
                 var accessed = accessed
                 // While the access lasted, a writer could have finished a rotation without its steps. Nobody can
                 // write a replica.
-                if login?.kind == .personal, !isReplica, let end = request.endedAt {
+                if loginKind == .personal, !isReplica, let end = request.endedAt {
                     accessed.lastAccessedAt = max(accessed.lastAccessedAt, end)
                 }
                 // The rotation is read first: if it ends in between, the value is already the new one.
                 return (
-                    login?.kind, isReplica, try Rotatability(of: arn, services),
+                    loginKind, isReplica, try Rotatability(of: arn, services),
                     try exposure.exposedValue(arn, accessed)
                 )
             }
@@ -225,7 +235,9 @@ struct RotationAfterAccess: LeaderTask {
             progress.unrotated[value.name] = reason
         }
         if progress.hasRoomForFinding {
-            try await record(value, because: reason, after: request, with: state)
+            // Any rotation since the last read ends the finding of a replica, even if it arrives late.
+            let since = isPersonal && isReplica ? accessed.lastAccessedAt : nil
+            try await record(value, because: reason, after: request, since: since, with: state)
         }
         return true
     }
@@ -248,13 +260,14 @@ struct RotationAfterAccess: LeaderTask {
     // MARK: Unrotated values
 
     private func record(
-        _ value: ExposedValue, because reason: String, after request: AccessRequestRecord, with state: StateHandle
+        _ value: ExposedValue, because reason: String, after request: AccessRequestRecord, since: Timestamp? = nil,
+        with state: StateHandle
     )
         async throws
     {
         let row = UnrotatedValue(
             value, after: try state.store.get(UnrotatedValue.key(of: value.arn)), requestID: request.id,
-            person: request.requester.name, reason: reason, since: request.endedAt ?? state.now)
+            person: request.requester.name, reason: reason, since: since ?? request.endedAt ?? state.now)
         try await state.proposeAndWait(Command(UnrotatedValueCommand.put(row))).throwIfRefused()
     }
 

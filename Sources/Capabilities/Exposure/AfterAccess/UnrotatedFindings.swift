@@ -10,6 +10,7 @@ struct UnrotatedGroup: RowGroup {
     let account: AccountID
     let isPartial: Bool
     let isReplaced: Bool
+    let hasRequest: Bool
 
     static var table: TableDescription { .unrotatedValues }
 
@@ -17,7 +18,10 @@ struct UnrotatedGroup: RowGroup {
         throws -> [Self: Timestamp]
     {
         guard let row = try store.get(RowKey<UnrotatedValue>(stored: key), in: txn) else { return [:] }
-        return [Self(account: row.account, isPartial: row.isPartial, isReplaced: row.replacedAt != nil): row.since]
+        let group = Self(
+            account: row.account, isPartial: row.isPartial, isReplaced: row.replacedAt != nil,
+            hasRequest: !row.requestID.isEmpty)
+        return [group: row.since]
     }
 }
 
@@ -41,8 +45,34 @@ extension UnrotatedValue {
                     findings.append(last.overflow(entries.count - scope.listedMax))
                 }
             }
+            // A request reports this itself.
+            for (group, entries) in index.entries where group.isReplaced && !group.hasRequest {
+                guard scope.includes(group.account) else { continue }
+                let all = try entries.compactMap {
+                    try store.get(RowKey<Self>(stored: $0.key), in: txn)?.sessionsFinding(in: store, txn)
+                }
+                findings += all.prefix(scope.listedMax)
+                if all.count > scope.listedMax, let last = findings.last {
+                    findings.append(last.overflow(all.count - scope.listedMax))
+                }
+            }
             return findings
         }
+    }
+
+    /// Returns nil if the rotation that replaced the value has shown the end of all sessions, or another has followed.
+    private func sessionsFinding(in store: StateStore, _ txn: borrowing ReadTransaction) throws -> Finding? {
+        guard let replacedAt, let login = try? store.exposure.login(arn, in: txn), login.kind == .personal,
+            login.lastRotatedAt.map({ $0 <= replacedAt }) == true,
+            let cause = try store.rotations.rotation(of: login.record.number, in: txn)?.remainingSessionsReason
+        else { return nil }
+        return Finding(
+            ExposureFindingCode.sessionsMayRemain, subject: arn, owner: .secret(account, arn: arn),
+            text: "\(person.asOneLine) has lost the right to this personal login, and its password is replaced. "
+                + "Open sessions may remain: \(cause.asOneLine).",
+            advice: "Fix that cause, or end the user's sessions on every server. Then run in the secret's primary "
+                + "region: conclave secret rotate \(login.record.name.rawValue)",
+            since: since, isConfidential: true)
     }
 
     private var origin: String { requestID.isEmpty ? "their right to read it" : "the access request \(requestID)" }

@@ -110,7 +110,13 @@ struct RotationAfterLostRight: LeaderTask {
             // The rotation is read first: if it ends in between, the login is already the new one.
             (try Rotatability(of: login.arn, services), try login.reloaded(from: store))
         }
-        guard current?.isOpen(to: right.accessed) == true else { return true }
+        guard let current else { return true }
+        guard current.isOpen(to: right.accessed) else {
+            if try state.store.exposure.rotationRemark(on: login.arn)?.sessionsMayRemain != nil {
+                try await record(login, after: right, replacedAt: current.lastRotatedAt, with: state)
+            }
+            return true
+        }
         var reason = rotatability.delayReason ?? rotatability.notRotatableReason
         var isFinal = false
         switch rotatability {
@@ -130,21 +136,25 @@ struct RotationAfterLostRight: LeaderTask {
         let isReported = right.isRecorded || !isFinal && !rotatability.isHeld
         let isOverdue = state.now >= right.noticedAt.adding(milliseconds: services.overdueMilliseconds)
         guard isReported, isOverdue, let reason else { return isFinal && !isReported }
-        try await record(login, because: reason, after: right, with: state)
+        try await record(login, after: right, because: reason, with: state)
         return isFinal
     }
 
-    /// Raises the finding, unless a request has raised it.
-    private func record(_ login: PersonalLogin, because reason: String, after right: LostRight, with state: StateHandle)
-        async throws
-    {
+    /// Raises a finding, unless a request has raised it.
+    ///
+    /// - Parameter replacedAt: Set if the login is rotated, and only its sessions may remain.
+    private func record(
+        _ login: PersonalLogin, after right: LostRight, because reason: String = "", replacedAt: Timestamp? = nil,
+        with state: StateHandle
+    ) async throws {
+        let earlier = try state.store.get(UnrotatedValue.key(of: login.arn))
+        if let earlier, earlier.replacedAt == nil, !earlier.requestID.isEmpty || earlier.reason == reason { return }
         let value = ExposedValue(
             arn: login.arn, account: login.record.account, name: login.name, state: .previousLogin,
             versionIDs: right.accessed.versionIDs.sorted())
-        let earlier = try state.store.get(UnrotatedValue.key(of: value.arn))
-        if let earlier, earlier.replacedAt == nil, !earlier.requestID.isEmpty || earlier.reason == reason { return }
-        let row = UnrotatedValue(
+        var row = UnrotatedValue(
             value, after: earlier, requestID: "", person: right.name, reason: reason, since: right.noticedAt)
+        row.replacedAt = replacedAt
         try await state.proposeAndWait(Command(UnrotatedValueCommand.put(row))).throwIfRefused()
     }
 }

@@ -26,13 +26,16 @@ package struct PersonalLogin: Sendable {
 extension PersonalLogin {
     /// Returns the same login as it is now; nil if it is gone, or is no personal login any more.
     package func reloaded(from store: StateStore) throws -> Self? {
-        try store.environment.read { txn in
-            guard let current = try store.secrets.record(record.key, in: txn), current.number == record.number,
-                let rotation = try store.rotations.rotation(of: current.number, in: txn),
-                try store.rotations.loginKind(of: rotation, in: txn) == .personal
-            else { return nil }
-            return Self(arn: arn, record: current, lastRotatedAt: rotation.lastRotatedAt, functionRole: functionRole)
+        let rotation = try store.environment.read { txn in
+            try store.rotations.rotation(of: record.number, in: txn).flatMap {
+                try store.rotations.loginKind(of: $0, in: txn) == .personal ? $0 : nil
+            }
         }
+        // The rotation is read first, so that the record has the version which it has set.
+        guard let rotation, let current = try store.secrets.record(at: SecretAddress(key: record.key)),
+            current.number == record.number
+        else { return nil }
+        return Self(arn: arn, record: current, lastRotatedAt: rotation.lastRotatedAt, functionRole: functionRole)
     }
 }
 
@@ -67,24 +70,24 @@ package final class PersonalLoginList: Sendable {
     package func logins(in account: AccountID) throws -> [PersonalLogin] {
         guard let numbers = try numbers(in: account)[account] else { return [] }
         let arns = try names.arns(of: Array(numbers), in: account)
-        return try store.environment.read { txn in
-            var roles: [RegionalFunctionKey: String] = [:]
-            var logins: [PersonalLogin] = []
-            for number in numbers {
-                guard let arn = arns[number], let record = try store.secrets.record(arn.secretKey, in: txn),
-                    record.number == number, let rotation = try store.rotations.rotation(of: number, in: txn),
-                    let source = rotation.functionSource
-                else { continue }
-                if roles[source] == nil {
-                    roles[source] = try store.rotations.function(of: source, in: txn)?.content.role
+        var roles: [RegionalFunctionKey: String] = [:]
+        var logins: [PersonalLogin] = []
+        for number in numbers {
+            let rotation = try store.environment.read { txn in try store.rotations.rotation(of: number, in: txn) }
+            guard let rotation, let source = rotation.functionSource, let arn = arns[number],
+                let record = try store.secrets.record(at: SecretAddress(key: arn.secretKey)), record.number == number
+            else { continue }
+            if roles[source] == nil {
+                roles[source] = try store.environment.read { txn in
+                    try store.rotations.function(of: source, in: txn)?.content.role
                 }
-                logins.append(
-                    PersonalLogin(
-                        arn: arn.description, record: record, lastRotatedAt: rotation.lastRotatedAt,
-                        functionRole: roles[source]))
             }
-            return logins.sorted { $0.name < $1.name }
+            logins.append(
+                PersonalLogin(
+                    arn: arn.description, record: record, lastRotatedAt: rotation.lastRotatedAt,
+                    functionRole: roles[source]))
         }
+        return logins.sorted { $0.name < $1.name }
     }
 }
 
