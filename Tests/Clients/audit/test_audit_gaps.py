@@ -203,7 +203,8 @@ def test_every_reader_names_the_other_region(tmp_path, request, provider, event)
     for place in ("node", "laptop") if event == "promotion" else ("laptop",):
         for words in WITH_PERIOD + WITHOUT_PERIOD:
             done = run(scene, words, place)
-            assert done.returncode == (2 if words in WITH_PERIOD else 0) and gap.search(done.stderr), done
+            is_incomplete = words in WITH_PERIOD or "--secret" in words
+            assert done.returncode == (2 if is_incomplete else 0) and gap.search(done.stderr), done
             assert "No value that they read" not in done.stdout and "No change of a grant" not in done.stdout
             if "--unused" in words:
                 assert SECRET not in done.stdout

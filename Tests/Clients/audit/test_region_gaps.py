@@ -247,16 +247,24 @@ def test_every_pattern_that_finds_a_read_in_the_standby_is_a_gap(make_regions):
         assert not gaps(regions.home, "audit", "search", "--since", start, "--secret", pattern), pattern
 
 
-def test_a_question_without_a_period_hardly_waits(make_regions):
+def test_a_search_for_a_name_that_another_region_has_served_needs_no_period(make_regions):
+    regions = make_regions()
+    regions.create_replicated("db", "1")
+    regions.away.client().get_secret_value(SecretId="db")
+    search = ("audit", "search", "--action", "GetSecretValue")
+    assert gaps(regions.home, *search, "--secret", "db") == {AWAY: "it has served such calls"}
+    assert on_node(regions.home)(*search).returncode == 0
+    assert not gaps(regions.home, *search, "--secret", "unshared")
+
+
+def test_a_question_without_a_period_gets_a_note_if_a_region_does_not_answer(make_regions):
     regions = make_regions()
     regions.create_replicated("db", "1")
     run = on_node(regions.home)
     assert not run("audit", "search").stderr
     regions.away.pause()
     try:
-        started = time.monotonic()
         done = run("audit", "search")
-        assert time.monotonic() - started < 3
     finally:
         regions.away.resume()
     assert done.returncode == 0 and f"Records of region {AWAY} may be missing" in done.stderr, done

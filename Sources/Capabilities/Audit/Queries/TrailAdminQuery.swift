@@ -129,13 +129,15 @@ package struct TrailGaps: Codable, Sendable {
     }
 
     /// Adds the other regions that matter to the question. A question without a period asks for what this region has,
-    /// so it gets them as notes.
+    /// so it gets them as notes, unless it names items that one of them has served.
     mutating func addRegions(for question: RegionGapQuery, of client: AuditClient, for viewer: Viewer) async throws {
         var question = question
         question.viewerAccount = viewer.onlyAccount?.description
         let gaps = try await client.regionGaps(for: question)
         checkedRegions = client.overview.findsRegionGaps
-        if question.hasPeriod { add(gaps) } else { notes += gaps.map(\.sentence) }
+        let namesItems = question.names.map { $0 != ["*"] } ?? false
+        let isIncomplete = question.hasPeriod || namesItems && gaps.contains(where: \.hasStoodIn)
+        if isIncomplete { add(gaps) } else { notes += gaps.map(\.sentence) }
     }
 
     fileprivate mutating func add(_ gaps: [RegionGap]) {

@@ -17,6 +17,8 @@ struct RegionGap: Codable, Equatable, Sendable {
     let region: String
     let reason: String
     let advice: String
+    /// Whether the region has answered calls that this one now answers, or has answered them in its place.
+    let hasStoodIn: Bool
 
     init(_ region: String, _ cause: Cause) {
         self.region = region
@@ -37,6 +39,11 @@ struct RegionGap: Codable, Equatable, Sendable {
             switch cause {
             case .removed: "Ask there too, or search its audit archive. If both are gone, ask about a later period."
             default: "Ask there too."
+            }
+        hasStoodIn =
+            switch cause {
+            case .served, .formerHome: true
+            default: false
             }
     }
 

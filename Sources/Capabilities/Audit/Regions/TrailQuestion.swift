@@ -25,7 +25,7 @@ struct TrailQuestion: Codable, Sendable {
     /// If set, a record matches only by the fields that this account may see.
     let viewerAccount: String?
 
-    /// Limits the search in the answering region. A question without a period only yields a note, which is not worth
+    /// Limits the search in the answering region. Without a period, a timeout only yields a note, which is not worth
     /// a wait.
     var searchTimeout: Swift.Duration { query.hasPeriod ? Self.searchTimeoutMax : .milliseconds(500) }
     /// Limits the wait in the asking region.
