@@ -206,7 +206,11 @@ struct ApplyCommand: AsyncParsableCommand {
             }
         }
         progress.end()
-        printText("Applied.\n")
+        if plan.remarks.unappliedCount == 0 {
+            printText("Applied.\n")
+        } else if plan.changeCount > 0 {
+            printText("Applied only in part.\n")
+        }
         for case .signIn(let change) in plan.steps {
             guard let url = change.item?.settings.redirectURL else { continue }
             printText("Register the redirect URL \(url) at the provider, and run: conclave sign-in check\n")

@@ -87,6 +87,41 @@ struct RevocationTests {
         #expect(cluster.identities.allRevocations == [])
     }
 
+    @Test(arguments: narrowings.filter { $0.declared.contains("a/b/*") }, [FeatureLevel.v0_12, .newest])
+    mutating func `renaming the line and reverting that gives nothing back`(narrowing: Narrowing, level: FeatureLevel)
+        throws
+    {
+        // Feature level 11 records only removals, and a policy's pattern only as a digest.
+        guard level == .newest || narrowing.left == nil else { return }
+        try narrow(narrowing, at: level)
+        for name in ["x", "x", "y"] { try cluster.apply(file(narrowing.declared.replacing("a/b/", with: "\(name)/"))) }
+        try expectHeldBack(narrowing.declared)
+        try cluster.apply("grants: []")
+        #expect(cluster.identities.allRevocations == [])
+    }
+
+    @Test mutating func `a file that drops only the revoked line may add it again`() throws {
+        let other = "team: ops, read: z"
+        try cluster.apply(file(Self.team, other))
+        try cluster.replaceByHand(Self.team, with: nil)
+        #expect(try cluster.apply(file(other, "team: dev, read: z")).actions == [.forget, .add])
+        #expect(try cluster.apply(file(Self.team, other, "team: dev, read: z")).actions == [.add])
+    }
+
+    @Test(arguments: ["person: p, read: a", onRequest + ", approver-person: p"], [true, false])
+    mutating func `an offboarded person gets nothing new`(entry: String, endsByHand: Bool) throws {
+        let (person, isApprover) = (AccessGrant.Grantee.person(subject: "p"), entry.contains("approver"))
+        let (line, approval) = ("person: p, read: y", "team: dev, read: y, approver-person: p")
+        try cluster.apply(file(entry))
+        try cluster.replaceByHand(isApprover ? nil : entry, with: nil)
+        try cluster.byHand { $0.identities.recordOffboarding(of: person, by: "ann", at: 0) }
+        #expect(try cluster.apply(file(entry)).remarks.unappliedCount == (isApprover ? 0 : 1))
+        for new in [line, approval, line] { try expectHeldBack(new) }
+        if endsByHand { try cluster.replaceByHand(nil, with: line) } else { try cluster.apply("grants: []") }
+        #expect(try cluster.apply(file(line, approval)).remarks.drift == [])
+        #expect(cluster.identities.offboarding(of: person) == nil)
+    }
+
     @Test mutating func `revoking and granting on stricter terms is a narrowing`() throws {
         try narrow(.init(Self.team, nil))
         try cluster.replaceByHand(nil, with: Self.onRequest)
@@ -117,7 +152,7 @@ struct RevocationTests {
         try narrow(.init(Self.team, "team: ops, read: a/b/c/*"))
         let others = ["read: a/b/c/d", "write: a/c/*", "read: ssm:/a/b/*", "audit: true"].map { "{team: ops, \($0)}" }
         let plan = try cluster.apply("grants: [\(others.joined(separator: ", ")), {team: OPS, read: a/b/*}]")
-        #expect(plan.actions == [.forget, .add, .add, .add, .add, .add])
+        #expect(plan.actions == [.keep, .add, .add, .add, .add, .add])
     }
 
     @Test mutating func `a wider grant does not end a revocation, and outlasts a line that is held back`() throws {

@@ -50,10 +50,11 @@ def test_removed_approver_stays_removed(node, write):
     file = write(grants=[entry | {"approver-person": "bob@example.org"}])
     merge(node, file, 0)
     warning = access(node, "grant", "--team", team, "--read", "a", "--approvers", "security").stderr
-    assert "fails on stricter ones" in warning and "0.12.0" not in warning
+    assert "fails if the grant now allows less" in warning and "0.12.0" not in warning
 
     output = merge(node, write(grants=[entry | {"approver-person": "bob@example.org"}, UNRELATED]))
     assert f"drift team {team}: read a was narrowed by arn:aws:iam::" in output and "add team unrelated" in output
+    assert "Applied only in part." in output and "Applied." not in output
     assert "(approver-person: bob@example.org -> (none))" in output
     assert [row["Approvers"] for row in grants_of(node, team)] == ["security"]
 
@@ -100,6 +101,35 @@ def test_wider_line_does_not_bring_an_offboarded_person_back(node, provider, wri
 
     access(node, "grant", "--person", person.email, "--read", f"{folder}/*")
     assert "forget the revocation" in merge(node, file, 0)
+
+
+@LONG
+@pytest.mark.parametrize("place", ["api", "node"])
+def test_offboarded_person_gets_no_new_line_and_approves_nothing_new(node, write, place):
+    frank, team = f"{new_name('frank')}@example.org", new_name("team")
+    line, on_request = {"person": frank, "read": "frank/*"}, {"team": team, "read": "a", "approvers": "security"}
+    approving = on_request | {"approver-person": frank}
+
+    def offboard():
+        return access(node, "offboard", frank, *(["--data-dir", node.data] if place == "node" else [])).stderr
+
+    merge(node, write(grants=[line, on_request]), 0)
+    warning = offboard()
+    for _ in range(2):
+        output = merge(node, write(grants=[line | {"read": "frank2/*"}, approving]))
+        assert output.count(f"names {frank}, who was offboarded by") == 2 and "forget" not in output
+    assert "was revoked by" in merge(node, write(grants=[line, on_request]))
+    assert grants_of(node, frank) == [] and frank not in str(grants_of(node, team))
+    assert "restores nothing that you revoke" in warning and "0.1" not in warning
+
+    merge(node, write(grants=[on_request]), 0)
+    merge(node, write(grants=[approving]), 0)
+    # Now the file names him only as an approver, which he stays.
+    offboard()
+    merge(node, write(grants=[approving]), 0)
+    assert "who was offboarded" in merge(node, write(grants=[line, approving]))
+    access(node, "grant", "--person", frank, "--read", "frank/*")
+    merge(node, write(grants=[line | {"read": ["frank/*", "frank2/*"]}, approving]), 0)
 
 
 @LONG

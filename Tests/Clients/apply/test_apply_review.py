@@ -100,9 +100,13 @@ def test_roles_of_functions_and_runners_pass_until_they_are_widened(own_node, wr
     created = conclave(*command, **node.client_environment())
     assert created.returncode == 0, created.stderr
     user(node, "conclave:ReceiveInvocations", "conclave:GetFunctionCode", "conclave:CompleteInvocation")
+    (runner,) = [one["UserName"] for one in iam.list_users()["Users"]]
+    second = document("conclave:ReceiveInvocations", Resource="*")
+    iam.put_user_policy(UserName=runner, PolicyName="second", PolicyDocument=second)
     file = write(grants=[])
     passed = report(node, file, "--dry-run", "--strict")
     assert passed["matches"] and len(passed["service_roles"]) == 2
+    assert access(node, "list").stdout.count("runs functions") == 1
 
     role = {"RoleName": f"f@{node.region}"}
     trust = json.dumps(iam.get_role(**role)["Role"]["AssumeRolePolicyDocument"])

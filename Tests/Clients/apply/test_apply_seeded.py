@@ -82,12 +82,16 @@ class Account:
         self.taken = set()
         # The kinds of right that a merge has had to withhold.
         self.withheld = set()
+        self.renames = 0
         # Undoes the changes by hand that no file can.
         self.repairs = []
         self.apply("--yes")
 
-    def apply(self, *options):
-        grants = [self.entry(grant, terms) for grant, terms in self.declared.items()]
+    def apply(self, *options, renamed=()):
+        grants = [
+            self.entry((kind, f"renamed/{pattern}" if (kind, pattern) in renamed else pattern), terms)
+            for (kind, pattern), terms in self.declared.items()
+        ]
         # The last grant lets everybody sign in.
         self.path.write_text(json.dumps({"name": "main", "grants": [*grants, {"team": "all", "read": "none"}]}))
         done = conclave("apply", self.path, "--prune", "--format", "json", *options, **self.node.client_environment())
@@ -157,6 +161,15 @@ class Account:
         assert (status == 2) == bool(self.unapplied()), report
         self.taken &= rights(self.declared)
         self.withheld |= {kind for kind, _, _ in self.taken} | {way for _, _, way in self.taken}
+
+    def rename_and_revert(self):
+        """Moves the lines that are held back to another folder, for two runs, and then reverts that."""
+        renamed = {grant for grant in self.unapplied() if self.taken & rights({grant: self.declared[grant]})}
+        self.renames += len(renamed)
+        for _ in range(2):
+            self.apply("--yes", renamed=renamed)
+        _, report = self.apply("--yes")
+        assert not self.taken & rights(self.in_force()), report
 
     def change_by_hand(self, change):
         before = rights(self.in_force(only_managed=True))
@@ -273,6 +286,7 @@ def passes_strict(account):
         for change in [*rng.sample(narrowings, 3), rng.choice(others)]:
             account.change_by_hand(change)
         account.merge()
+        account.rename_and_revert()
         account.merge()
         if rng.random() < 0.6:
             account.clean_up()
@@ -284,7 +298,7 @@ def passes_strict(account):
 
 
 def test_merges_give_nothing_back_and_strict_passes_only_if_exactly_the_file_s_grantees_read(provider, tmp_path):
-    passed, withheld = 0, set()
+    passed, renames, withheld = 0, 0, set()
     with JobIssuer(tmp_path) as issuer:
         for seed in SEEDS:
             print("seed", seed)
@@ -294,6 +308,8 @@ def test_merges_give_nothing_back_and_strict_passes_only_if_exactly_the_file_s_g
                 account = Account(node, provider, issuer, folder / "access.yaml", random.Random(seed))
                 passed += passes_strict(account)
                 withheld |= account.withheld
+                renames += account.renames
     print(f"--strict has passed in {passed} of {len(SEEDS)} seeds")
     assert len(SEEDS) / 3 <= passed < len(SEEDS)
+    assert renames > len(SEEDS)
     assert withheld == CALLERS.keys() | ways_to_read(STANDING)

@@ -13,8 +13,12 @@ struct RevocationChange: Codable, Equatable, Sendable {
     /// Nil for a revocation without ``GrantRevocation/details``.
     var revision: Int?
 
+    /// Whether the change records that a file has replaced the grant's line. It has no member of its own, since a
+    /// client of release 0.12.0 would drop that.
+    var marksLineReplaced: Bool { newFiles == oldFiles }
+
     var summary: ChangeSummary {
-        ChangeSummary(action: newFiles.count > oldFiles.count ? .keep : .forget, item: "the revocation of \(label)")
+        ChangeSummary(action: newFiles.count >= oldFiles.count ? .keep : .forget, item: "the revocation of \(label)")
     }
 }
 
@@ -29,7 +33,10 @@ extension GrantEditor {
     /// Ending a revocation lets a file give the grant again, so the caller needs the permissions to give it.
     mutating func apply(_ change: RevocationChange) throws {
         let stored = identities.revocation(id: change.revocationId)
-        guard stored?.managedBy ?? [] != change.newFiles else { return }
+        let isDone =
+            change.marksLineReplaced
+            ? stored == nil || stored?.details?.isLineReplaced == true : stored?.managedBy ?? [] == change.newFiles
+        guard !isDone else { return }
         guard let revocation = stored, revocation.managedBy == change.oldFiles, ManagedBy.isValid(change.newFiles),
             // A client of release 0.12.0 drops the revision.
             change.revision == nil || change.revision == revocation.details?.revision
@@ -44,6 +51,10 @@ extension GrantEditor {
         } else {
             requireForPeople("conclave:PutAccessGrant", AccessGrant.iamActionsToPut)
         }
-        identities.setManagedBy(change.newFiles, of: revocation)
+        if change.marksLineReplaced {
+            identities.markLineReplaced(of: revocation)
+        } else {
+            identities.setManagedBy(change.newFiles, of: revocation)
+        }
     }
 }

@@ -44,13 +44,14 @@ struct GrantPlanner {
     /// - Parameter changesIdentities: Whether the same file changes who counts as a grantee.
     init(_ grants: [DeclaredGrant], _ reconciler: Reconciler, editor: GrantEditor, changesIdentities: Bool) {
         self.editor = editor
-        holdBackConflicts(among: validate(grants), of: reconciler.fileName)
+        let valid = validate(grants)
+        holdBackConflicts(among: valid, of: reconciler.fileName)
         let existing = editor.list()
         plan.remarks.notes = existing.notes
         var changes = reconciler.changes(from: existing.grants, to: declared, &plan.remarks)
         guard plan.remarks.problems.isEmpty else { return }
         changes = postponingReplacedGrants(in: changes)
-        planRevocations(of: reconciler.fileName)
+        planRevocations(of: reconciler.fileName, declaring: valid)
         reportEditedGrants(of: reconciler.fileName)
         for change in changes { checkTerms(of: change, prunes: reconciler.prunes) }
         order(changes, changesIdentities: changesIdentities)
@@ -95,20 +96,26 @@ struct GrantPlanner {
         return unapplied.first { $0.includes(grant, ignoringTerms: isNarrowed) }
     }
 
-    /// Makes each revocation name the file exactly if the file would undo it. A renamed file thus takes it over.
-    private mutating func planRevocations(of fileName: String) {
+    /// Makes each revocation name the file exactly if the file would undo it, or must retain it. A renamed file thus
+    /// takes it over.
+    private mutating func planRevocations(of fileName: String, declaring grants: [DeclaredGrant]) {
         let revocations = editor.identities.allRevocations
         guard !revocations.isEmpty else { return }
+        let check = RevocationCheck(editor)
         var changes: [RevocationChange] = []
         for revocation in revocations {
             let old = revocation.managedBy
             let isUndone = undoneRevocationIDs.contains(revocation.id)
-            let new = (old.filter { $0 != fileName } + (isUndone ? [fileName] : [])).sorted()
+            var retention: RevocationCheck.Retention?
+            do {
+                if !isUndone { retention = try check.retention(of: revocation, by: fileName, declaring: grants) }
+            } catch { continue }
+            let new = (old.filter { $0 != fileName } + (isUndone || retention != nil ? [fileName] : [])).sorted()
             let change = RevocationChange(
                 revocationId: revocation.id, label: revocation.label, oldFiles: old, newFiles: new,
                 revision: revocation.details?.revision)
             // The editor refuses only a name beyond the limit, and the other names keep the revocation.
-            if new != old, (try? editor.apply(change)) != nil { changes.append(change) }
+            if new != old || retention == .lineIsReplaced, (try? editor.apply(change)) != nil { changes.append(change) }
         }
         plan.revocationChanges = changes
     }

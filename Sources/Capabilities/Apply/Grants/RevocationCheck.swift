@@ -15,6 +15,14 @@ struct RevocationCheck {
         let reason: String
     }
 
+    /// Why a revocation is kept although no line undoes it.
+    enum Retention {
+        /// The file has just dropped the grant's line, and has a new one for the same callers.
+        case lineIsReplaced
+        /// The file still names an offboarded person, or the callers of a line that was replaced earlier.
+        case granteeIsNamed
+    }
+
     private let editor: GrantEditor
     private let revocations: [GrantRevocation]
     /// Stands in for ``GrantRevocation/access`` where a row of feature level 11 lacks it, by the revocation's ID.
@@ -50,7 +58,9 @@ struct RevocationCheck {
         guard present != grant else { return jobConflict }
         let ownID = try editor.revocation(of: grant)?.id
         let undone = try revocations.filter { try undoes($0, isOwn: $0.id == ownID, grant, replacing: present) }
-        guard let revocation = undone.first(where: { $0.id == ownID }) ?? undone.first else { return jobConflict }
+        guard let revocation = undone.first(where: { $0.id == ownID }) ?? undone.first else {
+            return jobConflict ?? conflict(overOffboardedPeopleIn: grant, replacing: present)
+        }
         return Conflict(
             revocationIDs: undone.map(\.id) + (jobConflict?.revocationIDs ?? []),
             reason: Self.reason(why: grant, undoes: revocation, isOwn: revocation.id == ownID, replacing: present))
@@ -65,6 +75,42 @@ struct RevocationCheck {
         let own = try present.map { [try $0.access] } ?? []
         return try grant.access.restores(
             revoked, beyond: own + remainingGrants(of: revocation, at: grant.issuer).filter(revoked.includesScope))
+    }
+
+    /// Tells why a revocation must outlast a file that does not undo it.
+    ///
+    /// - Parameter grants: The file's normalized grants.
+    /// - Returns: Nil if the file agrees with the revocation.
+    func retention(of revocation: GrantRevocation, by file: String, declaring grants: [DeclaredGrant]) throws
+        -> Retention?
+    {
+        if revocation.granteeKind == GrantRevocation.offboardingKind {
+            let name = revocation.granteeName
+            let isNamed = grants.contains {
+                $0.kind == .person && $0.name == name || $0.approval?.people.contains(name) == true
+            }
+            return isNamed ? .granteeIsNamed : nil
+        }
+        let isReplaced = revocation.details?.isLineReplaced == true
+        guard isReplaced || revocation.managedBy.contains(file), let revoked = revocation.access else { return nil }
+        let lines = try grants.filter { try sharesCallers($0, revocation) }
+        // The grant's own line is there on the stricter terms.
+        guard try !lines.isEmpty && !lines.contains(where: { try editor.revocation(of: $0)?.id == revocation.id })
+        else { return nil }
+        // A row of feature level 11 cannot record a replacement, so any line may be one.
+        if isReplaced || revocation.details == nil { return .granteeIsNamed }
+        return try lines.contains { try isNew($0, in: file, replacing: revoked) } ? .lineIsReplaced : nil
+    }
+
+    /// A line that adopts what a hand has put in the revoked grant's place does not count as new.
+    private func isNew(_ grant: DeclaredGrant, in file: String, replacing revoked: GrantedAccess) throws -> Bool {
+        if case .editable(let present?) = try editor.lookUp(grant) {
+            let access = try grant.access
+            return !present.managedBy.contains(file) && !revoked.includesScope(of: access)
+                && !access.includesScope(of: revoked)
+        }
+        guard let own = try editor.revocation(of: grant) else { return true }
+        return !own.managedBy.contains(file) || own.details?.isLineReplaced == true
     }
 
     private func access(of revocation: GrantRevocation) -> GrantedAccess? {
@@ -110,8 +156,7 @@ struct RevocationCheck {
     private static func reason(
         why grant: DeclaredGrant, undoes revocation: GrantRevocation, isOwn: Bool, replacing present: DeclaredGrant?
     ) -> String {
-        let time = UTCTime(millisecondsSince1970: revocation.revokedAt * 1_000).text.prefix(19)
-        let origin = "by \(revocation.revokedBy) at \(time)Z"
+        let origin = origin(of: revocation)
         let command =
             present.map(grant.dropsSafeguard) == true
             ? "'conclave access revoke' and then 'grant'" : "'conclave access grant'"
@@ -124,6 +169,24 @@ struct RevocationCheck {
         }
         let differences = Field.differences(from: grant.terms, to: present.terms).joined(separator: ", ")
         return "was narrowed \(origin) (\(differences)); change the file likewise, or give it again with \(command)"
+    }
+
+    private static func origin(of revocation: GrantRevocation) -> String {
+        let time = UTCTime(millisecondsSince1970: revocation.revokedAt * 1_000).text.prefix(19)
+        return "by \(revocation.revokedBy) at \(time)Z"
+    }
+
+    /// An offboarded person may stay an approver where they are one already.
+    private func conflict(overOffboardedPeopleIn grant: DeclaredGrant, replacing present: DeclaredGrant?) -> Conflict? {
+        let presentApprovers = present?.approval?.people ?? []
+        let newApprovers = (grant.approval?.people ?? []).filter { !presentApprovers.contains($0) }
+        let people = (grant.kind == .person ? [grant.name] : []) + newApprovers
+        let offboardings = people.compactMap { editor.identities.offboarding(of: .init(kind: .person, name: $0)) }
+        guard let first = offboardings.first else { return nil }
+        return Conflict(
+            revocationIDs: offboardings.map(\.id),
+            reason: "names \(first.granteeName), who was offboarded \(Self.origin(of: first)); "
+                + "remove them from the file, or give this grant with 'conclave access grant'")
     }
 
     /// A new grant would create a deleted provider again, for all roles that trust it.

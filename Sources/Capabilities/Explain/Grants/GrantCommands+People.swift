@@ -74,7 +74,9 @@ extension AccessCommands.Revoke {
             lines.append("The grants of their teams still count. See who has access: conclave access who-can SECRET")
         }
         options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
-        for removed in answer.list("Removed") { GrantRow(removed).warnOfConsequences() }
+        for removed in answer.list("Removed") {
+            GrantRow(removed).warnOfConsequences(isRecorded: other.recordsRevocations)
+        }
         if result.changed { other.printNotes() }
         guard result.changed else {
             throw CommandFailure(
@@ -234,17 +236,19 @@ struct GrantRow: Encodable {
     }
 
     /// Warns of what follows from removing or replacing this grant.
-    func warnOfConsequences(replacedBy new: GrantRow? = nil) {
+    ///
+    /// - Parameter isRecorded: See ``OtherAccess/recordsRevocations``.
+    func warnOfConsequences(replacedBy new: GrantRow? = nil, isRecorded: Bool = true) {
         for file in managedBy ?? [] {
             let name = file.asOneLine
             let text =
                 if let new {
                     new.expiresAt == nil
-                        ? "the file '\(name)' has the old terms; change it too. Applying it undoes laxer terms, and fails "
-                            + "on stricter ones."
+                        ? "the file '\(name)' has the old terms; change it too. Until then, 'conclave apply' fails if "
+                            + "the grant now allows less, and changes the grant back if it allows more."
                         : "the file '\(name)' cannot restore its permanent grant; for that, grant it without --for."
                 } else {
-                    GrantRevocation.warning(aboutFile: name)
+                    GrantRevocation.warning(aboutFile: name, isRecorded: isRecorded)
                 }
             FileHandles.printToStandardError("Warning: \(text)")
         }

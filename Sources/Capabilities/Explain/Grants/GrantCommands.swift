@@ -80,7 +80,6 @@ extension AccessCommands {
             let arn = try await grantee.arn()
             let row = await grantee.listedRow(of: grant)
             let changed = try await grantee.remove(grant)
-            if changed { row?.warnOfConsequences() }
             // A role without grants may be left from an interrupted call, and would keep its pinned ID.
             var keptReason: RepositoryRole.KeptReason?
             if let repository { keptReason = await deleteIfUnused(repository) }
@@ -93,6 +92,7 @@ extension AccessCommands {
             if let repository, keptReason == nil {
                 // Without a row, the caller may not list the grants, and another call would be denied too.
                 let other = row == nil ? nil : await otherAccess()
+                if changed, let other { row?.warnOfConsequences(isRecorded: other.recordsRevocations) }
                 options.printResult(
                     Change(
                         principal: arn, policyName: grant.policyName, changed: true, stillAllowedBy: [], unchecked: [],
@@ -113,6 +113,7 @@ extension AccessCommands {
             lines += remaining.unchecked.map { "Not checked: " + $0 }
             if let keptReason { lines.append(keptReason.sentences) }
             let other = await otherAccess()
+            if changed { row?.warnOfConsequences(isRecorded: other.recordsRevocations) }
             options.printResult(
                 Change(
                     principal: arn, policyName: grant.policyName, changed: changed,

@@ -19,7 +19,7 @@ extension Service {
         answersWritesEarly: true,
         recordedParameters: RecordedParameters(
             "Team Person Right Pattern DurationSeconds RequireMfa Approvers MaxDurationSeconds RotateAfter "
-                + "ApproverTeams ApproverPeople ShowNames ReplacesGrantId KeepExpiry"),
+                + "ApproverTeams ApproverPeople ShowNames ReplacesGrantId KeepExpiry OffboardedPerson"),
         secretMembers: [], requiredComponents: []
     ).servingFailover()
 }
@@ -231,15 +231,47 @@ extension AccessGrant {
     }
 }
 
-/// Removes a grant, whichever issuer it names.
+/// Removes a grant, whichever issuer it names, or records that a person has been offboarded.
 enum DeleteAccessGrant: GrantChange {
     static let name = "DeleteAccessGrant"
     static let iamActions = ["iam:DeleteRolePolicy"]
     private static let remainingCountMax = 100
 
-    typealias Input = GrantInput
+    enum Input: InputStructure {
+        case grant(GrantInput)
+        case offboarding(person: String)
+
+        init(reading members: inout Members) {
+            if let person = members.optional("OffboardedPerson", GrantShapes.name) {
+                self = .offboarding(person: person)
+            } else {
+                self = .grant(GrantInput(reading: &members))
+            }
+        }
+    }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+        switch input {
+        case .grant(let grant): try remove(grant, call)
+        case .offboarding(let person): try recordOffboarding(of: AccessGrant.Grantee(.person, input: person), call)
+        }
+    }
+
+    private static func recordOffboarding(of person: AccessGrant.Grantee, _ call: Call) throws(APIError)
+        -> Reply<ClosureOutput>
+    {
+        guard try call.store.runQuery({ try $0.canStoreIdentities(of: .v0_13) }) else {
+            throw APIError(
+                .invalidRequest, "OffboardedPerson needs release 0.13.0 on all nodes and regions. Finish the upgrade.")
+        }
+        return try call.changeIdentities { identities throws(IdentityFailure) in
+            identities.recordOffboarding(of: person, by: call.principal.arn, at: call.epochSeconds)
+            let isRecorded = identities.offboarding(of: person) != nil
+            return ClosureOutput { $0.member("Changed", isRecorded) }
+        }
+    }
+
+    private static func remove(_ input: GrantInput, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         let (grantee, right, pattern) = try input.validated()
         return try call.changeIdentities { identities throws(IdentityFailure) in
             let removed = identities.removeGrants {

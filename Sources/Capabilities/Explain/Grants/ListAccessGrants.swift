@@ -2,6 +2,7 @@ internal import API
 internal import AccessRequests
 internal import Encodings
 internal import Exposure
+internal import IAM
 internal import Identities
 internal import JSON
 internal import SignIn
@@ -102,7 +103,9 @@ enum ListAccessGrants: Operation {
         let sources = try call.services.identities.account(call.account).map {
             try GranteeAccess(identities: $0.identities, store: store, call: call).sources(kind: kind, name: name)
         }
+        let recordsRevocations = try store.canStoreIdentities(of: .v0_12)
         return ClosureOutput { json in
+            json.member("RecordsRevocations", recordsRevocations)
             json.array("GranteeAccess", OtherRights.shortened(sources ?? [])) { $0.string($1) }
             json.array("PersonalLogins", logins) { json, login in
                 json.object { json in

@@ -15,6 +15,8 @@ struct OtherAccess {
     private(set) var sources: [String]?
     /// Nil if the node did not tell.
     private(set) var personalLogins: [CoveredLogin]?
+    /// False while an upgrade keeps the cluster from recording revocations, and for a node that is too old to tell.
+    private(set) var recordsRevocations = false
     private var failure = "upgrade the node to release 0.13.0"
     private let granteeLabel: String
 
@@ -28,6 +30,7 @@ struct OtherAccess {
                 json.member("Pattern", ifPresent: pattern?.text)
             }
             sources = answer.texts(ifPresent: "GranteeAccess")
+            recordsRevocations = answer.isTrue("RecordsRevocations")
             guard answer["PersonalLogins"] != nil else { return }
             personalLogins = answer.list("PersonalLogins").map {
                 CoveredLogin(name: $0["Name"]?.text ?? "", sessionsMayRemain: $0["SessionsMayRemain"]?.text)

@@ -43,12 +43,15 @@ package struct OtherRights {
 
     /// - Parameter call: Nil on the admin socket. A caller who may not list secrets learns only their number.
     package init(_ identities: AccountIdentities, in store: StateStore, for call: Call?) throws {
+        var listedServiceRoles: Set<String> = []
         for (source, document) in identities.otherPolicies {
             let statements = Self.statementsGivingAccess(in: document)
             guard !statements.isEmpty else { continue }
             let isShared = source.holderKind == "role" && source.holderName.lowercased() == AccessGrant.roleName
             if let purpose = Self.servicePurpose(of: source, statements, in: identities) {
-                serviceRoles.append("the \(source.holderKind) \(source.holderName) \(purpose)")
+                // A runner has a policy for each of its functions.
+                let sentence = "the \(source.holderKind) \(source.holderName) \(purpose)"
+                if listedServiceRoles.insert(sentence).inserted { serviceRoles.append(sentence) }
             } else {
                 policies.append((source, source.policyLabel + (isShared ? ", which all people share" : "")))
             }

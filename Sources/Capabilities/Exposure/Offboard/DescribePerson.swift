@@ -6,6 +6,7 @@ internal import AuditTrail
 internal import CommandLine
 internal import Crypto
 internal import Encodings
+internal import IAM
 internal import Identities
 internal import NIOCore
 internal import Node
@@ -197,6 +198,10 @@ struct DescribePerson: AdminQuery {
         for id in try account.map({ [$0] }) ?? store.accounts() {
             guard let identities = try services.identities.account(id)?.identities else { continue }
             access.addGrants(of: identities, in: id, otherNames: found?.otherNames ?? [])
+        }
+        if try !store.canStoreIdentities(of: .v0_13) { access.declaredNames = nil }
+        if access.grants.contains(where: { $0.managedBy != nil }) {
+            access.recordsRevocations = try store.canStoreIdentities(of: .v0_12)
         }
         return access
     }

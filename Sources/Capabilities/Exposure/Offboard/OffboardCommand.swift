@@ -65,7 +65,9 @@ package struct OffboardCommand: AsyncParsableCommand {
         FileHandles.print(
             options.format == .json ? JSONText.line(report) : LineWrapping.wrap(report.text(isRotating: rotate)))
         for file in Set(report.access.grants.flatMap { $0.managedBy ?? [] }).sorted() {
-            FileHandles.printToStandardError("Warning: \(GrantRevocation.warning(aboutFile: file.asOneLine))")
+            let isRecorded = report.access.recordsRevocations == true
+            FileHandles.printToStandardError(
+                "Warning: \(GrantRevocation.warning(aboutFile: file.asOneLine, isRecorded: isRecorded))")
         }
         if let warning = report.access.warning { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
         for warning in report.exposure?.warnings ?? [] { FileHandles.printToStandardError("Warning: \(warning)") }
@@ -99,6 +101,14 @@ package struct OffboardCommand: AsyncParsableCommand {
         for grant in report.access.grants
         where await attempt("remove the grant of \(grant.text)", { try await transport.remove(grant) }) {
             ended.grants.append(grant)
+        }
+        // A failure only warns, since a caller who may end sessions need not be allowed to change grants.
+        for person in report.access.declaredNames ?? [] {
+            do { try await transport.recordOffboarding(of: person) } catch {
+                FileHandles.printToStandardError(
+                    "Warning: 'conclave apply' can still give \(person.name) new access; remove them from your files. "
+                        .asOneLine + "The offboarding was not recorded: \(error)")
+            }
         }
         report.access = ended
         report.failures += failures

@@ -11,7 +11,7 @@ internal import State
 /// The steps of `conclave access offboard` on a node. From another machine, the command calls the API's operations.
 enum OffboardRequest: AdminRequest {
     case endRequest(account: String, id: String)
-    /// Removes all of an account's grants to one address or subject.
+    /// Removes all of an account's grants to one address or subject, and records the offboarding for applied files.
     case removeGrants(account: String, person: String)
     /// Starts a rotation, unless one is in progress.
     case rotate(arn: String)
@@ -79,9 +79,11 @@ enum OffboardRequest: AdminRequest {
             try await AccountManager(services).changeIdentities(account) { identities in
                 let old = identities
                 isDone = identities.removeGrants(max: batchSize) { $0.grantee.isSame(as: grantee) }.count < batchSize
-                try identities.trackRevocations(
-                    since: old, by: "an operator", at: services.now().millisecondsSince1970 / 1_000,
-                    in: services.state.store)
+                let (store, now) = (services.state.store, services.now().millisecondsSince1970 / 1_000)
+                try identities.trackRevocations(since: old, by: "an operator", at: now, in: store)
+                if isDone, try store.canStoreIdentities(of: .v0_13) {
+                    identities.recordOffboarding(of: grantee, by: "an operator", at: now)
+                }
             }
         }
     }

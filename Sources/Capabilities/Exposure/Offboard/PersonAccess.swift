@@ -26,6 +26,12 @@ struct PersonAccess: Codable, Sendable {
         let pattern: String
     }
 
+    /// An address or subject of the person that files of `conclave apply` name, as a grantee or an approver.
+    struct DeclaredName: Codable, Sendable {
+        let account: String
+        let name: String
+    }
+
     let names: PersonNames
     let addresses: [String]
     /// Those of `addresses` that the provider has also verified for another subject. Their grants are not removed.
@@ -41,6 +47,10 @@ struct PersonAccess: Codable, Sendable {
     /// The grants that name the person as an approver; nil if there are none. They remain, since changing one would
     /// end the approvals of other people.
     var approverOf: [Grant]?
+    /// Nil if there are none, or if the cluster cannot record an offboarding yet.
+    var declaredNames: [DeclaredName]?
+    /// False while an upgrade keeps the cluster from recording revocations; nil if no file has any of the grants.
+    var recordsRevocations: Bool?
     let otherRegions: [String]
     /// What the person could have used while the audit trail has a gap; nil if it has none.
     var possible: [PossibleAccess]?
@@ -83,6 +93,9 @@ struct PersonAccess: Codable, Sendable {
             }
         }
         approverOf = approvedGrants.isEmpty ? nil : approvedGrants
+        for person in own where !identities.files(naming: person).isEmpty {
+            declaredNames = (declaredNames ?? []) + [DeclaredName(account: account.description, name: person.name)]
+        }
         remaining += Grant.signInGrants(of: identities, in: account).filter(mayApply)
     }
 }

@@ -117,6 +117,15 @@ extension QueryTransport {
         }
     }
 
+    func recordOffboarding(of person: PersonAccess.DeclaredName) async throws {
+        switch self {
+        case .adminSocket(let node):
+            _ = try node.sendRequest(OffboardRequest.removeGrants(account: person.account, person: person.name))
+        case .api(let client):
+            _ = try await client.callAccessAPI("DeleteAccessGrant") { $0.member("OffboardedPerson", person.name) }
+        }
+    }
+
     /// Succeeds if a rotation is in progress already, such as the one that follows an ended request.
     func startRotation(of arn: String) async throws {
         do {

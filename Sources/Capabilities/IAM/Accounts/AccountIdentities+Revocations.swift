@@ -11,9 +11,7 @@ extension AccountIdentities {
     package mutating func trackRevocations(
         since old: AccountIdentities, by caller: String, at now: Int64, in store: StateStore
     ) throws {
-        try trackRevocations(since: old, by: caller, at: now) { level in
-            try store.level() >= level && store.downstreamClusters(below: level).isEmpty
-        }
+        try trackRevocations(since: old, by: caller, at: now, isSupported: store.canStoreIdentities)
     }
 
     /// - Parameter isSupported: Whether all nodes, and all regions that share the account, have a level.
@@ -35,6 +33,22 @@ extension AccountIdentities {
         for loss in losses where withDetails || loss.isRemoval {
             tracker.record(loss, by: caller, at: now, withDetails: withDetails, in: &self)
         }
+    }
+}
+
+extension StateStore {
+    /// Whether all nodes, and all regions that share an account, have a level.
+    package func canStoreIdentities(of level: FeatureLevel) throws -> Bool {
+        try self.level() >= level && downstreamClusters(below: level).isEmpty
+    }
+}
+
+extension AccountIdentities {
+    /// Keeps the files that name a person from giving them anything new. It needs feature level 12.
+    ///
+    /// - Parameter now: In seconds since 1970.
+    package mutating func recordOffboarding(of person: AccessGrant.Grantee, by caller: String, at now: Int64) {
+        putOffboarding(of: person, by: caller, at: now, filesMax: ManagedBy.countMax)
     }
 }
 

@@ -7,17 +7,23 @@ package struct GrantRevocation: IdentityRecord {
     /// The members from feature level 12 on.
     package struct Details: Codable, Equatable, Sendable {
         /// What the grant gave before; after several changes, on the laxest terms that it had. Nil for a
-        /// provider, and for a policy that had been edited already.
+        /// provider, an offboarding, and a policy that had been edited already.
         var access: GrantedAccess?
         /// The unique ID of the role, user or group, which outlasts its name.
         package var holderID: String?
         /// Counts the changes by hand, so that a plan cannot forget one that it has not seen.
         package var revision = 1
+        /// True once a file has replaced the grant's line with another for the same grantee. The revocation then lasts
+        /// while a file names that grantee, so that reverting the rename gives nothing back.
+        package var isLineReplaced: Bool?
     }
 
     /// The ``granteeKind`` of a revocation that stands for IAM's deleted provider of CI jobs, or its audience. A new
     /// grant would create the provider again, for all roles that trust it.
     package static let providerKind = "provider"
+    /// The ``granteeKind`` of a revocation that stands for a person's offboarding. No file may give them a new grant, or
+    /// make them an approver.
+    package static let offboardingKind = "offboarding"
 
     static let kind = RowKind.grantRevocation
     static var table: WritableKeyPath<AccountIdentities, Table<Self>> { \.grantRevocations }
@@ -25,7 +31,7 @@ package struct GrantRevocation: IdentityRecord {
     /// A digest of the grantee, the right and the pattern. It omits the file's name and sign-in's issuer, so that a
     /// change of either does not bring the grant back.
     package let id: String
-    /// `team`, `person`, `role`, `user`, `group` or ``providerKind``.
+    /// `team`, `person`, `role`, `user`, `group`, ``providerKind`` or ``offboardingKind``.
     package let granteeKind: String
     package let granteeName: String
     /// Describes the grant.
@@ -53,9 +59,14 @@ package struct GrantRevocation: IdentityRecord {
     }
 
     /// What to tell whoever revokes a grant that this file declares.
-    package static func warning(aboutFile name: String) -> String {
+    ///
+    /// - Parameter isRecorded: False while an upgrade keeps the cluster from recording revocations, or if its node is
+    ///   too old to tell.
+    package static func warning(aboutFile name: String, isRecorded: Bool) -> String {
         "the file '\(name)' still declares this access; remove it there, or applying the file fails. "
-            + "During an upgrade from 0.11.0, 'conclave apply' restores it instead."
+            + (isRecorded
+                ? "'conclave apply' restores nothing that you revoke."
+                : "Until all nodes and regions run 0.12.0 or later, 'conclave apply' restores it instead.")
     }
 
     fileprivate static func id(of grant: AccessGrant) -> String {
@@ -67,6 +78,10 @@ package struct GrantRevocation: IdentityRecord {
     }
 
     fileprivate static func id(ofProvider issuer: String) -> String { digest([providerKind, issuer]) }
+
+    fileprivate static func id(ofOffboarded person: AccessGrant.Grantee) -> String {
+        digest([offboardingKind, person.kind.rawValue, person.name])
+    }
 }
 
 extension GrantRevocation {
@@ -105,6 +120,43 @@ extension AccountIdentities {
     /// - Parameter issuer: A ``Policies/Issuer/name``.
     package func revocation(ofProvider issuer: String) -> GrantRevocation? {
         revocation(id: GrantRevocation.id(ofProvider: issuer))
+    }
+
+    package func offboarding(of person: AccessGrant.Grantee) -> GrantRevocation? {
+        revocation(id: GrantRevocation.id(ofOffboarded: person))
+    }
+
+    /// Returns the files that name a person as a grantee or an approver, also in a line that is revoked.
+    package func files(naming person: AccessGrant.Grantee) -> [String] {
+        let grants = allGrants.filter {
+            ([$0.grantee] + ($0.approval?.allApprovers ?? [])).contains(where: person.isSame)
+        }
+        let revocations = allRevocations.filter {
+            let isOfPerson = [person.kind.rawValue, GrantRevocation.offboardingKind].contains($0.granteeKind)
+            return isOfPerson && person.isSame(as: .init(kind: .person, name: $0.granteeName))
+                || $0.access?.terms.hasApprover(person) == true
+        }
+        return Set(grants.flatMap { $0.managedBy ?? [] } + revocations.flatMap(\.managedBy)).sorted()
+    }
+
+    /// Records a person's offboarding for the files that name them, if any do. It needs feature level 12.
+    package mutating func putOffboarding(
+        of person: AccessGrant.Grantee, by caller: String, at now: Int64, filesMax: Int
+    ) {
+        let revocation = GrantRevocation(
+            id: GrantRevocation.id(ofOffboarded: person), granteeKind: GrantRevocation.offboardingKind,
+            granteeName: person.name, label: "all access of \(person.label)", revokedBy: caller, revokedAt: now,
+            managedBy: Array(files(naming: person).prefix(filesMax)),
+            details: .init(revision: (offboarding(of: person)?.details?.revision ?? 0) + 1))
+        if !revocation.managedBy.isEmpty { put(revocation) }
+    }
+
+    /// Sets ``GrantRevocation/Details/isLineReplaced``.
+    package mutating func markLineReplaced(of revocation: GrantRevocation) {
+        var changed = revocation
+        changed.details?.isLineReplaced = true
+        changed.details?.revision += 1
+        if changed != revocation { put(changed) }
     }
 
     /// Stores the revocation for these files. Without files, it ends.

@@ -32,6 +32,8 @@ package struct GrantTerms: Codable, Equatable, Sendable {
     /// Whether these terms are in no respect stricter than the others.
     package func includes(_ other: Self) -> Bool { other.intersection(self) == other && isSameRepository(as: other) }
 
+    package func hasApprover(_ approver: AccessGrant.Grantee) -> Bool { approval?.has(approver) == true }
+
     /// Takes the stricter of each term. No approver may be left.
     func intersection(_ other: Self) -> Self {
         var terms = self

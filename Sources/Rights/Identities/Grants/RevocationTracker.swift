@@ -92,13 +92,14 @@ package struct RevocationTracker {
     // MARK: What is given again
 
     /// Returns a grant that is given again, without a time limit, to the files of its revocation, so that a second
-    /// revocation lasts too. The revocation ends unless the grant gives less than it did.
+    /// revocation lasts too. The revocation ends unless the grant gives less than it did. Any such grant ends its
+    /// grantee's offboarding.
     package func endRestoredRevocations(in new: inout AccountIdentities) {
         guard new.grantRevocations.count > 0 else { return }
         for key in new.dirtyKeys where key.kind == .grant {
-            guard let grant = new.grants[key.sortKey]?.grant, grant.expiresAt == nil,
-                let revocation = new.revocation(of: grant)
-            else { continue }
+            guard let grant = new.grants[key.sortKey]?.grant, grant.expiresAt == nil else { continue }
+            if let offboarding = new.offboarding(of: grant.grantee) { new.remove(offboarding) }
+            guard let revocation = new.revocation(of: grant) else { continue }
             if grant.managedBy == nil { new.setManagedBy(revocation.managedBy, ofGrantMatching: grant) }
             if revocation.access.map(GrantedAccess(grant).includes) ?? true { new.remove(revocation) }
         }

@@ -75,7 +75,7 @@ function askForGrant(title, holder, patterns, old) {
   draw();
   const accessField = field("Access", access, "A writer can also create and delete these secrets, but cannot change who may read them. An auditor sees the audit trail, all names and who has access, but no value.");
   const content = [holder.element, accessField, patternField, suggestions(pattern, Promise.resolve(patterns)), terms.element, policy];
-  const managed = old && managedNotice(old, " It undoes laxer terms.");
+  const managed = old && managedNotice(old, " If the grant gives more, it is changed back.");
   const ending = old?.Approvers && quiet("A change ends this grant's open requests and approved access.");
   ask({ title, content: [managed, content, ending], label: old ? "Save" : "Grant", change, done });
 }

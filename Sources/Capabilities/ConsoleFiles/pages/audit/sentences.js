@@ -55,6 +55,7 @@ function aboutAccess({ eventName, requestParameters, additionalEventData: { acce
     const start = replaces ? ["changed a grant of ", grantee, " to "] : ["gave ", grantee, " "];
     return [start, scope(members), duration, needsApproval && ", on request"];
   }
+  if (eventName === "DeleteAccessGrant" && members.offboardedPerson) return ["offboarded ", strong(members.offboardedPerson)];
   if (eventName === "DeleteAccessGrant") return ["revoked ", scope(members), " from ", grantee];
   if (eventName === "CreateAccessRequest") return ["asked for ", scope(members), duration];
   return ANSWERS[eventName] && accessRequest && [ANSWERS[eventName], " ", link("an access request", "requests", accessRequest)];

@@ -86,6 +86,7 @@ struct AccessChanges {
         guard isOwn, details["changed"]?.text != "false" else { return }
         let isRelevant: Bool
         switch record.action {
+        case "DeleteAccessGrant" where parameters["offboardedPerson"] != nil: isRelevant = false
         case "PutAccessGrant", "DeleteAccessGrant", "AccessGrantExpired":
             isRelevant = describeGrant(parameters, replacing: details["replaces"]?.text, in: &change)
         case "ApplyAccessGrant": isRelevant = describeAppliedGrant(parameters, in: &change)
