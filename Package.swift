@@ -334,7 +334,7 @@ let package = Package(
             tests("EverydayTests", on: ["Everyday", "SeededRandom"]),
             tests("LoginTests", on: ["Login"]),
             tests("LauncherTests", on: ["Launcher", "SeededRandom"]),
-            tests("ConclaveTests", on: ["SecretsSupport", "conclave"]),
+            tests("ConclaveTests", on: ["SecretsSupport", "conclave"], exclude: ["admin-requests.tsv"]),
         ]),
 
         folder("Tests/Proof", [
