@@ -39,7 +39,7 @@ package struct AccessRequestsCapability: SimpleCapability {
     package static var limits: [LimitSection] { AccessRequestsLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRoutes: [AdminRoute<Self>] { [] }
+    package static var adminRequests: [any AdminRequest.Type] { [] }
 
     private let node: NodeContext
 

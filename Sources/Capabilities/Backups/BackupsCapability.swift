@@ -23,12 +23,12 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
         [SnapshotCommands.Group<Main>.self, UndoCommand<Main>.self]
     }
 
+    package static var adminRequests: [any AdminRequest.Type] { [ListSnapshots.adminRequest] }
     package static var adminRoutes: [AdminRoute<Self>] {
         [
             AdminRoute(BackupRequest.self) { try await $0.handler.answer($1) },
             AdminRoute(RestoreRequest.self) { try await $0.handler.answer($1) },
             AdminRoute(BackupReadRequest.self) { try await $1.answer(with: $0.handler) },
-            .adminQuery(ListSnapshots.self),
         ]
     }
 

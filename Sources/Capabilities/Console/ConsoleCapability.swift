@@ -13,7 +13,7 @@ package struct ConsoleCapability: SimpleCapability {
     package static var limits: [LimitSection] { [] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRoutes: [AdminRoute<Self>] { [] }
+    package static var adminRequests: [any AdminRequest.Type] { [] }
 
     private let node: NodeContext
 

@@ -15,7 +15,7 @@ package struct KMSCapability: SimpleCapability {
     package static var limits: [LimitSection] { KMSLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRoutes: [AdminRoute<Self>] { [] }
+    package static var adminRequests: [any AdminRequest.Type] { [] }
 
     private let node: NodeContext
 

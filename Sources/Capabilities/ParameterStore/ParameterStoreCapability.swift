@@ -18,7 +18,7 @@ package struct ParameterStoreCapability<Main: ParameterObserverProvider>: Simple
     package static var limits: [LimitSection] { ParameterStoreLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRoutes: [AdminRoute<Self>] { [] }
+    package static var adminRequests: [any AdminRequest.Type] { [] }
 
     private let node: NodeContext
 

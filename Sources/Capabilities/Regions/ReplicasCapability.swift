@@ -31,11 +31,11 @@ package struct ReplicasCapability: Capability {
     package static var limits: [LimitSection] { ReplicasLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
+    package static var adminRequests: [any AdminRequest.Type] { [CheckStandby.adminRequest] }
     package static var adminRoutes: [AdminRoute<Self>] {
         [
             AdminRoute(RegionRequest.self) { try await $1.answer(on: $0.node) },
             AdminRoute(AcceptTimelineRequest.self) { try await $1.answer(by: $0.listener.handler) },
-            .adminQuery(CheckStandby.self),
             AdminRoute(CompareRegionRequest.self) { try await $1.answer(by: $0.listener.handler) },
             AdminRoute(StandbyRequest.self) { try await $1.answer(by: $0.listener.handler) },
             AdminRoute(ParameterReplicaRequest.self) { try await $1.answer(by: $0.listener.handler) },

@@ -19,7 +19,7 @@ package struct RotationCapability: SimpleCapability {
     package static var limits: [LimitSection] { RotationLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRoutes: [AdminRoute<Self>] { [] }
+    package static var adminRequests: [any AdminRequest.Type] { [] }
 
     private let node: NodeContext
     private let rotationFindings: RotationFindings

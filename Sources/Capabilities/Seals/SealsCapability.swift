@@ -18,8 +18,9 @@ package struct SealsCapability: Capability {
     package static var operatorCommands: [any ParsableCommand.Type] {
         [SealCommands.self, OperatorClose.self, OperatorOpen.self]
     }
+    package static var adminRequests: [any AdminRequest.Type] { [ListSeals.adminRequest] }
     package static var adminRoutes: [AdminRoute<Self>] {
-        [AdminRoute(SealRequest.self) { try await $0.handler.answer($1) }, .adminQuery(ListSeals.self)]
+        [AdminRoute(SealRequest.self) { try await $0.handler.answer($1) }]
     }
 
     private let handler: SealHandler

@@ -24,7 +24,7 @@ package struct SecretsCapability<Main: SecretObserverProvider>: SimpleCapability
     package static var limits: [LimitSection] { SecretsLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRoutes: [AdminRoute<Self>] { [] }
+    package static var adminRequests: [any AdminRequest.Type] { [] }
 
     private let node: NodeContext
 

@@ -13,7 +13,7 @@ package struct SecretsManagerCapability: SimpleCapability {
     package static var limits: [LimitSection] { SecretsManagerLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRoutes: [AdminRoute<Self>] { [] }
+    package static var adminRequests: [any AdminRequest.Type] { [] }
 
     private let node: NodeContext
 

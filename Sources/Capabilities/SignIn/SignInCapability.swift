@@ -22,11 +22,13 @@ package struct SignInCapability: SimpleCapability {
     package static var commands: [any ParsableCommand.Type] { [SignInCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 
+    package static var adminRequests: [any AdminRequest.Type] {
+        [DescribeSignIn.adminRequest, ListSignInSessions.adminRequest]
+    }
     package static var adminRoutes: [AdminRoute<Self>] {
         [
             AdminRoute(SignInRequest.self) { try await $1.answer(on: $0.node) },
             AdminRoute(CheckSignIn.self) { try await $1.answer(on: $0.node) },
-            .adminQuery(DescribeSignIn.self), .adminQuery(ListSignInSessions.self),
         ]
     }
 

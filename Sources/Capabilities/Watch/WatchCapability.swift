@@ -25,7 +25,7 @@ package struct WatchCapability<Main: WatchKindProvider>: SimpleCapability {
     package static var limits: [LimitSection] { [] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRoutes: [AdminRoute<Self>] { [] }
+    package static var adminRequests: [any AdminRequest.Type] { [] }
 
     private let watchers: WatcherRegistry
 

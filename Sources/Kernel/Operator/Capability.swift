@@ -30,6 +30,7 @@ package protocol Capability: Sendable {
     /// Subcommands of `conclave operator`.
     static var operatorCommands: [any ParsableCommand.Type] { get }
     /// The requests that the capability handles on the admin socket.
+    static var adminRequests: [any AdminRequest.Type] { get }
     static var adminRoutes: [AdminRoute<Self>] { get }
 
     /// Reads and validates the capability's settings. It must change nothing on disk, since `conclave operator check` calls it.

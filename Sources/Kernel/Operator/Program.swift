@@ -1,7 +1,6 @@
 package import API
 internal import AuditRecords
 internal import AuditTrail
-package import FoundationEssentials
 package import State
 
 /// The executable, which is the only module that knows all capabilities.
@@ -31,9 +30,15 @@ extension Program {
 
     package static var limits: [LimitSection] { KernelLimits.sections + capabilities.flatMap { $0.limits } }
 
-    /// Whether the line is an ``AdminRequest`` of the kernel or of a capability.
-    package static func isKnownRequest(_ line: Data) -> Bool {
-        ClusterRequest(line: line) != nil || ClusterAccountRequest(line: line) != nil
-            || capabilities.flatMap { $0.requestTypes }.contains { $0.init(line: line) != nil }
+    /// Lists the requests without a running node, so that even a sealed one recognizes them all.
+    package static var adminRequests: [any AdminRequest.Type] {
+        let kernelRequests: [any AdminRequest.Type] = [
+            ClusterStatusRequest.self, FindingsRequest.self, TransferLeadershipRequest.self, HoldUpgradeRequest.self,
+            SnapshotRequest.self, RemoveNodeRequest.self, CreateJoinTokenRequest.self, ListJoinTokensRequest.self,
+            RevokeJoinTokenRequest.self, RotateKeysRequest.self, RotateKeysAndEndSessionsRequest.self,
+            CAAdditionsRequest.self, RotateAuthorityRequest.self, VerifyStatesRequest.self, RepairStatesRequest.self,
+            CompactRequest.self, ShowClusterAccountRequest.self, SetClusterAccountRequest.self,
+        ]
+        return kernelRequests + capabilities.flatMap { $0.requestTypes }
     }
 }

@@ -87,8 +87,8 @@ struct LocalCluster {
         try await waitUntilHealthy(orElse: { $0.health == .degraded && $0.nodes.contains { $0.leader != nil } })
         if let newCluster {
             // The user who starts this cluster is its operator, and should see its findings in the console too.
-            _ = try AdminClient(directory: nodes[0].directory).sendRequest(
-                ClusterAccountRequest.set(newCluster.account))
+            _ = try AdminClient(directory: nodes[0].directory).send(
+                SetClusterAccountRequest(account: newCluster.account))
             try await onCreated(self, newCluster.key)
         }
         for number in 1...max(count, nodes.count) where number > nodes.count || !nodes[number - 1].directory.hasNode {
@@ -202,8 +202,7 @@ struct LocalCluster {
     private mutating func join(_ number: Int) async throws {
         if number > nodes.count { try addNode() }
         let index = number - 1
-        let answer = try AdminClient(directory: memberDirectory).sendRequest(
-            ClusterRequest.createToken(validSeconds: 3_600))
+        let answer = try AdminClient(directory: memberDirectory).send(CreateJoinTokenRequest(validSeconds: 3_600))
         guard case .secret(let token)? = try JSONReader.read(answer.bytes, secretMembers: ["token"])["token"] else {
             throw CommandFailure("the node in '\(memberDirectory.path)' runs another version; stop it first")
         }

@@ -20,7 +20,7 @@ extension NodeProcess {
     func serve(_ node: NodeContext, _ identity: NodeIdentity, _ taskCounter: EventLoopTaskCounter) async throws {
         let capabilities = node.capabilities
         try await node.startVerifyingFiles(including: settings.startupFiles)
-        let handler = AdminHandler(node, capabilities: capabilities)
+        let handler = AdminHandler(node, requestTypes: Conclave.adminRequests)
         let admin = try await AdminServer.start(
             at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton, shortcut: node.answerWhileDiskHangs
         ) {

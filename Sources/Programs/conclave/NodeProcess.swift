@@ -106,7 +106,7 @@ struct NodeProcess {
         if let keyring = try await unsealer.openWithoutWaiting() { return (keyring, []) }
         return try await withAdminListeners(unsealer.responder, status: "sealed; run 'conclave status'") {
             line, channel in
-            Conclave.isKnownRequest(line) ? await unsealer.answer(line, on: channel) : .unknownRequest
+            Conclave.adminRequests.parse(line) != nil ? await unsealer.answer(line, on: channel) : .unknownRequest
         } during: {
             // Ignore a port conflict here; the node reports it once it is unsealed.
             let peerListener = try? await SealedNodeListener(

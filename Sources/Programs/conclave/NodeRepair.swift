@@ -218,15 +218,16 @@ final class NodeRepair: Sendable {
 
     func answer(_ line: Data) async -> AdminHandler.Response {
         let id = configuration.node.id.raw
-        switch ClusterRequest(line: line) {
-        case .findings:
+        switch Conclave.adminRequests.parse(line) {
+        case is FindingsRequest:
             return AdminHandler.Response(json: StatusReport(findings: [stateDamagedFinding] + announcer.findings))
-        case .verify:
+        case is VerifyStatesRequest:
             let peers = await peers().map {
                 ($0.peer.raw, $0.problem.map { "it \($0)" } ?? "it answers, so run the command there")
             }
             return .verification(ofDamagedNode: id, cause: damageRecord.cause, otherNodes: peers)
-        case .repairStates(let source, let isConfirmed):
+        case let repair as RepairStatesRequest:
+            let (source, isConfirmed) = (repair.source, repair.isConfirmed)
             guard let peer = await peers().first(where: { $0.peer.raw == source }) else {
                 return AdminHandler.Response(
                     error: source == id ? "node \(id) is damaged itself" : "there is no node \(source)")

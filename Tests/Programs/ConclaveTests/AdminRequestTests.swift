@@ -8,8 +8,7 @@ import Testing
 
 /// Checks the requests of the admin socket against `admin-requests.tsv`.
 struct AdminRequestTests {
-    private static let types: [any AdminRequest.Type] =
-        [ClusterRequest.self, ClusterAccountRequest.self] + Conclave.capabilities.flatMap { $0.requestTypes }
+    private static let types = Conclave.adminRequests
 
     private let rows: [String]
 
@@ -18,23 +17,28 @@ struct AdminRequestTests {
         rows = try TextFile.read(path).split(separator: "\n").filter { !$0.hasPrefix("#") }.map(String.init)
     }
 
+    private func line(of row: String) -> Data { Data(row.prefix { $0 != "\t" }.utf8) }
+
     /// Returns each request that the row's line decodes as.
     private func requests(in row: String) -> [any AdminRequest] {
-        Self.types.compactMap { $0.init(line: Data(row.prefix { $0 != "\t" }.utf8)) }
+        Self.types.compactMap { $0.init(line: line(of: row)) }
     }
 
     /// Returns the request's row, whose JSON members are sorted by name.
     private func row(of request: any AdminRequest) throws -> String {
         let object = try JSONSerialization.jsonObject(with: request.line())
-        let line = try JSONSerialization.data(withJSONObject: object, options: [.sortedKeys, .withoutEscapingSlashes])
+        let json = try JSONSerialization.data(withJSONObject: object, options: [.sortedKeys, .withoutEscapingSlashes])
         let record = request.auditFields.map { fields in
             (1...UInt8.max).compactMap(AuditField.init).flatMap(fields.values).joined(separator: " ")
         }
-        return "\(String(decoding: line, as: UTF8.self))\t\(request.timeoutSeconds)\t\(record ?? "-")"
+        return "\(String(decoding: json, as: UTF8.self))\t\(request.timeoutSeconds)\t\(record ?? "-")"
     }
 
     @Test func `each line is one request, with its released encoding, timeout and audit record`() throws {
-        for expected in rows { #expect(try requests(in: expected).map(row) == [expected]) }
+        for expected in rows {
+            #expect(try requests(in: expected).map(row) == [expected])
+            #expect(try Self.types.parse(line(of: expected)).map(row) == expected)
+        }
     }
 
     @Test func `each type of request has a row`() {

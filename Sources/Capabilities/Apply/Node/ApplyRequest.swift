@@ -12,7 +12,7 @@ internal import SignIn
 internal import State
 
 /// The requests that `conclave apply` sends to a running node, besides those of the single commands.
-enum ApplyRequest: AdminRequest {
+enum ApplyRequest: AdminRequestEnum {
     enum ItemKind: String, Codable { case provider, receiver }
     struct PatternVerdict: Codable { let warning: String? }
 

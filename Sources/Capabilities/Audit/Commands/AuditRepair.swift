@@ -54,10 +54,7 @@ extension AuditCommands {
         }
 
         private func reportOtherDamage(besides localNodeID: UInt64, using socket: AdminClient) {
-            guard
-                let report = try? JSONText.value(
-                    StatusReport.self, from: try socket.sendRequest(ClusterRequest.findings))
-            else {
+            guard let report = try? socket.send(FindingsRequest()) else {
                 return FileHandles.printToStandardError(
                     "Other nodes may have damage too; 'conclave audit verify' checks all nodes.")
             }

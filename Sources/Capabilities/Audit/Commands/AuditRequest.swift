@@ -9,7 +9,7 @@ internal import Processes
 internal import State
 
 /// Requests that commands send to a running node about its cluster's audit trails.
-enum AuditRequest: AdminRequest {
+enum AuditRequest: AdminRequestEnum {
     /// Every command sends this first, which records the command in the audit trail. The response is an
     /// ``AuditOverview``.
     case overview(command: String)
@@ -34,7 +34,7 @@ enum AuditRequest: AdminRequest {
 }
 
 /// The response is a list of ``RegionGap``. Only for a node whose ``AuditOverview/findsRegionGaps`` is true.
-struct RegionGapRequest: AdminRequest {
+struct RegionGapRequest: AdminRequestEnum {
     let question: RegionGapQuery
 
     static var jsonWrapperKey: String? { "auditRegionGaps" }

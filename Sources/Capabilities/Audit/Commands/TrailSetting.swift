@@ -7,7 +7,7 @@ internal import State
 /// What a reader of the trails needs to know from the node that it queries: whether auditing is off, and which actions
 /// exist.
 struct TrailSetting: Codable, Sendable {
-    enum Request: AdminRequest {
+    enum Request: AdminRequestEnum {
         case trailSetting
 
         static var jsonWrapperKey: String? { nil }

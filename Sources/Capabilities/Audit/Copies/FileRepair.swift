@@ -5,7 +5,7 @@ internal import NIOCore
 internal import Operator
 
 /// A request from `conclave audit repair` to the local node.
-enum RepairRequest: AdminRequest {
+enum RepairRequest: AdminRequestEnum {
     /// The answer's body is a ``RepairScope``.
     case begin
     /// Rebuilds the file that a finding refers to. To continue, pass the previous answer's `next` as `from`. The

@@ -6,7 +6,7 @@ internal import Processes
 
 extension QueryTransport {
     /// The request of `conclave region list`, whose own types are in a higher module.
-    private enum RegionRequest: AdminRequest {
+    private enum RegionRequest: AdminRequestEnum {
         case list
 
         static var jsonWrapperKey: String? { "region" }

@@ -8,7 +8,7 @@ internal import State
 
 /// The two steps of `conclave audit enable` and `disable`. The first is audited before the second makes any node stop
 /// recording.
-enum SwitchRequest: AdminRequest {
+enum SwitchRequest: AdminRequestEnum {
     case set(isOn: Bool)
     /// Waits until the nodes have applied the switch. The answer's body is a ``SwitchReport``.
     case wait

@@ -7,7 +7,7 @@ internal import Operator
 internal import State
 
 /// Reads the cluster's backup through a running node, which alone knows the store and its credentials.
-enum BackupReadRequest: AdminRequest {
+enum BackupReadRequest: AdminRequestEnum {
     /// The answer's body is a ``Location``.
     case locate
     /// The answer's body is a list of ``File``.

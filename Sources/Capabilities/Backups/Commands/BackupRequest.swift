@@ -5,7 +5,7 @@ internal import Operator
 internal import State
 
 /// A request from `conclave operator snapshot` to a running node about the cluster's backups.
-enum BackupRequest: AdminRequest {
+enum BackupRequest: AdminRequestEnum {
     /// The answer's body is a ``BackupStatus``.
     case status
     /// Sets the schedule. An interval of 0 turns scheduled snapshots off. Without `isContinuous`, that stays as it is.
@@ -34,7 +34,7 @@ enum BackupRequest: AdminRequest {
 }
 
 /// A request from `conclave operator snapshot restore-secret` or `conclave operator undo` to a running node.
-enum RestoreRequest: AdminRequest {
+enum RestoreRequest: AdminRequestEnum {
     /// Proposes an encoded mutation, which the CLI builds with the cluster's keys just as a node would. The answer's
     /// body is the encoded outcome.
     ///

@@ -52,7 +52,7 @@ struct RunningCluster {
         defer { withExtendedLifetime(file) { _ = close(descriptor) } }
         let progress = ProgressLine("Copying the cluster's state")
         defer { progress.end() }
-        let response = try client.beginRequest(ClusterRequest.snapshot(isLocal: false))
+        let response = try client.beginRequest(SnapshotRequest(isLocal: false))
         _ = try Backup.send(snapshot: response.descriptor, to: descriptor, keyring: keyring, seals: [], schema: schema)
         progress.end()
         return try scratchStore(from: try Backup(path: file.path, keyring: keyring))

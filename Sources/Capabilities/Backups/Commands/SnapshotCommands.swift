@@ -164,7 +164,7 @@ extension SnapshotCommands {
                 case .file(let path):
                     let writer = try BackupWriter(path: path, keyring: keyring, seals: seals)
                     var byteCount = 0
-                    try client.sendRequest(ClusterRequest.snapshot(isLocal: isLocal)) { piece in
+                    try client.sendRequest(SnapshotRequest(isLocal: isLocal)) { piece in
                         try writer.write(Array(piece))
                         byteCount += piece.count
                         progress.update("Saving the snapshot: \(byteCount >> 20) MiB")
@@ -174,7 +174,7 @@ extension SnapshotCommands {
                     progress.end()
                     FileHandles.print(report.text(format, "Saved and checked:"))
                 case .stream(let output):
-                    let snapshotSocket = try client.beginRequest(ClusterRequest.snapshot(isLocal: isLocal))
+                    let snapshotSocket = try client.beginRequest(SnapshotRequest(isLocal: isLocal))
                     let report = SnapshotReport(
                         try Backup.send(
                             snapshot: snapshotSocket.descriptor, to: output, keyring: keyring, seals: seals,

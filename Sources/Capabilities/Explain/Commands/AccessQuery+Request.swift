@@ -2,7 +2,7 @@ package import AuditRecords
 internal import Operator
 
 /// Lets the command line send an ``AccessQuery`` as an admin request. The response body is an ``AccessAnswer``.
-extension AccessQuery: AdminRequest {
+extension AccessQuery: AdminRequestEnum {
     package static var jsonWrapperKey: String? { "explainAccess" }
     package var timeoutSeconds: Int { 60 }
     package var auditFields: AuditFields? {

@@ -10,7 +10,7 @@ internal import State
 ///
 /// The response has one ``ValueSearchResult`` on each line. Sending parts keeps a long search from timing out, and ends
 /// it when the command disconnects.
-struct FindValueRequest: AdminRequest {
+struct FindValueRequest: AdminRequestEnum {
     let value: Data
 
     static var jsonWrapperKey: String? { "findValue" }

@@ -9,7 +9,7 @@ internal import Secrets
 internal import State
 
 /// The steps of `conclave access offboard` on a node. From another machine, the command calls the API's operations.
-enum OffboardRequest: AdminRequest {
+enum OffboardRequest: AdminRequestEnum {
     case endRequest(account: String, id: String)
     /// Removes all of an account's grants to one address or subject, and records the offboarding for applied files.
     case removeGrants(account: String, person: String)

@@ -2,7 +2,7 @@ internal import AuditRecords
 internal import Operator
 
 /// A request from `conclave operator account` to a running node.
-enum AccountRequest: AdminRequest {
+enum AccountRequest: AdminRequestEnum {
     /// The answer's body is an ``AccountList``.
     case list
     /// A nil `number` picks a random one. The answer's body is a ``NewAccessKeyOutput``.
@@ -30,7 +30,7 @@ enum AccountRequest: AdminRequest {
 }
 
 /// A request from `conclave access provider-keys` to a running node.
-enum ProviderRequest: AdminRequest {
+enum ProviderRequest: AdminRequestEnum {
     /// Replaces the provider's keys with `keySet`, or only reads them if it is nil. The answer's body is a
     /// ``ProviderKeys``.
     case providerKeys(of: String, keySet: String?)

@@ -7,7 +7,7 @@ internal import State
 internal import Telemetry
 
 /// The admin socket requests of `conclave cluster pods`.
-enum PodsRequest: AdminRequest {
+enum PodsRequest: AdminRequestEnum {
     /// The response body is a ``TrustedPods``.
     case show
     case trust(PodTrust)

@@ -2,7 +2,7 @@ internal import AuditRecords
 internal import Operator
 
 /// The admin socket request with which ``LeaveCommand`` moves clients off a node. The response body is a ``Report``.
-enum DrainRequest: AdminRequest {
+enum DrainRequest: AdminRequestEnum {
     case drainConnections
 
     struct Report: Codable, Sendable {

@@ -10,7 +10,7 @@ internal import State
 internal import Webhooks
 
 /// The requests that `conclave notify` sends to a running node.
-enum NotifyRequest: AdminRequest {
+enum NotifyRequest: AdminRequestEnum {
     /// The response is an ``AddResponse``.
     case add(name: String, kind: Receiver.Kind, url: String, caCertificates: String?)
     /// The response is a ``ListResponse``.

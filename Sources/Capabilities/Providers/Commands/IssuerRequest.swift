@@ -9,7 +9,7 @@ internal import State
 
 /// The requests that `conclave operator provider` sends to a running node. The response body is an ``AllowedIssuer``, or
 /// ``AllowedIssuers`` for `list`; `remove` has none.
-enum IssuerRequest: AdminRequest {
+enum IssuerRequest: AdminRequestEnum {
     case list
     case allow(ProviderRule)
     case refresh(String)

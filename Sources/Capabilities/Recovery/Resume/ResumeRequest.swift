@@ -6,7 +6,7 @@ internal import Replicas
 
 /// The request of `conclave operator resume` for the succession, regions and backups. The response body is a
 /// ``ResumePlan``.
-struct ResumeRequest: AdminRequest {
+struct ResumeRequest: AdminRequestEnum {
     var takesNewer: Bool
     /// The ID of the plan that the operator has confirmed; nil for a dry run.
     var plan: String?

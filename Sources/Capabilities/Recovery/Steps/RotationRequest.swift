@@ -9,7 +9,7 @@ internal import Rotation
 internal import State
 
 /// The requests that `conclave rotation resume` sends to a running node.
-enum RotationRequest: AdminRequest {
+enum RotationRequest: AdminRequestEnum {
     /// Nil stands for false, so that a request without options is that of release 0.9.0.
     case resumeRotations(withoutStandby: Bool? = nil, useOwnFunctions: Bool? = nil)
     case loginCheckProgress

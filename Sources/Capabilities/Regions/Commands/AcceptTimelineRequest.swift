@@ -8,7 +8,7 @@ internal import State
 
 /// `conclave region resume --accept-timeline`: overrides this region's refusal of a successor, or returns to a
 /// superseded cluster.
-struct AcceptTimelineRequest: AdminRequest {
+struct AcceptTimelineRequest: AdminRequestEnum {
     let region: String
     let timeline: String
 

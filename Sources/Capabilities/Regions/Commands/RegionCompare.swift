@@ -87,7 +87,7 @@ struct ComparisonReport: Codable, Sendable {
     }
 }
 
-enum CompareRegionRequest: AdminRequest {
+enum CompareRegionRequest: AdminRequestEnum {
     case compare(region: String, acceptedPlan: String?)
     case preview(region: String)
 

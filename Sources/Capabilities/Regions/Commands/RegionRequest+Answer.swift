@@ -22,7 +22,8 @@ extension RegionRequest {
         case .createToken(let seconds):
             let expiresAt = try AdminHandler.tokenExpiry(validSeconds: seconds)
             return AdminHandler.Response(
-                token: try await handler.createToken(expiresAt: expiresAt).text(), expiresAt: expiresAt)
+                body: SecretBytes(
+                    token: try await handler.createToken(expiresAt: expiresAt).text(), expiresAt: expiresAt))
         case .add(let pairing): try await pairing.perform(by: handler)
         case .setPaused(true, let region): try await handler.pause(region: region)
         case .setPaused(false, let region):

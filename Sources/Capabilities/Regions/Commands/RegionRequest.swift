@@ -7,7 +7,7 @@ internal import Standby
 internal import State
 
 /// The requests that `conclave region` sends to a running node.
-enum RegionRequest: AdminRequest {
+enum RegionRequest: AdminRequestEnum {
     /// The response body is a ``RegionList``.
     case list
     /// The response body contains the token.

@@ -6,7 +6,7 @@ internal import Keyring
 internal import Operator
 
 /// The admin requests that `conclave operator seal`, `close` and `open` send to a node.
-enum SealRequest: AdminRequest {
+enum SealRequest: AdminRequestEnum {
     /// Describes a seal to create. The node obtains the seal key itself, as it will at startup. For a share-based seal,
     /// the node never sees the shares.
     enum SealSpec: Codable, Sendable {

@@ -133,7 +133,7 @@ package final class SealedNode: Unsealer {
     // MARK: Admin requests
 
     package func answer(_ line: Data, on channel: any Channel) async -> AdminHandler.Response {
-        if case .findings? = ClusterRequest(line: line) {
+        if FindingsRequest(line: line) != nil {
             return AdminHandler.Response(json: StatusReport(findings: [sealedFinding]))
         }
         guard let request = SealRequest(line: line) else {

@@ -11,7 +11,7 @@ internal import State
 
 /// Makes a node test everything that sign-in needs from the provider. It is not an admin query, because it makes the
 /// node send outbound requests.
-struct CheckSignIn: AdminRequest {
+struct CheckSignIn: AdminRequestEnum {
     struct Check: Codable {
         enum Result: String, Codable { case ok, warning, failed }
 

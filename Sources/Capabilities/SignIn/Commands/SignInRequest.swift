@@ -10,7 +10,7 @@ internal import Providers
 internal import State
 
 /// The admin requests that the `conclave sign-in` commands send to a running node.
-enum SignInRequest: AdminRequest {
+enum SignInRequest: AdminRequestEnum {
     /// Enables sign-in, or replaces its settings. The response is an ``EnableResponse``.
     case enable(SignInSettings, clientSecret: String?, ProviderConnectionSettings, isForced: Bool)
     /// Disables sign-in and ends all sessions. The response is an ``EndSessionsResponse``.

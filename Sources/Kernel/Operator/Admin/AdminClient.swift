@@ -4,8 +4,9 @@ internal import FoundationEssentials
 internal import Glibc
 
 /// Sends admin requests to the node that runs in a data directory.
-package struct AdminClient: Sendable {
+package struct AdminClient: AdminSender, Sendable {
     package let directory: DataDirectory
+    package var adminClient: AdminClient { self }
 
     package init(directory: DataDirectory) { self.directory = directory }
 
@@ -16,16 +17,6 @@ package struct AdminClient: Sendable {
         defer { body.withUnsafeMutableBytes { wipe($0) } }
         try sendRequest(request) { body.append(contentsOf: $0) }
         return SecretBytes(copying: body.span.bytes)
-    }
-
-    /// - Returns: The status with its nodes sorted by ID, and the node's original JSON.
-    package func status() throws -> (status: ClusterStatus, json: SecretBytes) {
-        let json = try sendRequest(ClusterRequest.status)
-        guard var status = try? JSONText.value(ClusterStatus.self, from: json) else {
-            throw CommandFailure("the running node speaks another version; run the same version of conclave")
-        }
-        status.nodes.sort { $0.id < $1.id }
-        return (status, json)
     }
 
     /// Passes the response body to `onChunk` as it arrives. Truncation is not detected here, so the body's format must
@@ -49,7 +40,7 @@ package struct AdminClient: Sendable {
         let reader = AdminResponseReader(descriptor: try connectSocket(), timeoutSeconds: request.timeoutSeconds)
         var line = [UInt8](try request.line())
         line.append(UInt8(ascii: "\n"))
-        guard send(reader.descriptor, line, line.count, CInt(MSG_NOSIGNAL)) == line.count else {
+        guard Glibc.send(reader.descriptor, line, line.count, CInt(MSG_NOSIGNAL)) == line.count else {
             throw AdminResponseReader.errnoFailure("cannot ask the node")
         }
         let resultLine = Data(try reader.firstLine())

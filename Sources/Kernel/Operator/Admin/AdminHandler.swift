@@ -18,10 +18,10 @@ package struct AdminHandler: Sendable {
         package let body: SecretBytes
         /// Runs on a dedicated thread after the rest of the response is sent. It can stream a body that is too large
         /// for memory.
-        package var stream: (@Sendable (AdminStream) throws -> Void)?
+        package var stream: AdminStream.Body?
 
         package init(
-            error: String? = nil, body: SecretBytes? = nil, stream: (@Sendable (AdminStream) throws -> Void)? = nil
+            error: String? = nil, body: SecretBytes? = nil, stream: AdminStream.Body? = nil
         ) {
             self.error = error
             self.body = body ?? SecretBytes(count: 0) { _ in }
@@ -32,25 +32,25 @@ package struct AdminHandler: Sendable {
     static let tokenSecondsMax: Int64 = 30 * 86_400
 
     private let node: NodeContext
-    private let capabilities: [any Capability]
+    private let requestTypes: [any AdminRequest.Type]
 
-    package init(_ node: NodeContext, capabilities: [any Capability]) {
+    package init(_ node: NodeContext, requestTypes: [any AdminRequest.Type]) {
         self.node = node
-        self.capabilities = capabilities
+        self.requestTypes = requestTypes
     }
 
     /// Handles a request, and returns once it is audited. An unwritable trail does not block the request, since the
     /// operator may be trying to fix it.
     package func answer(_ line: Data, on channel: any Channel) async -> Response {
-        guard let call = parse(line) else { return .unknownRequest }
-        guard var fields = call.request.auditFields else { return await answer(call) }
+        guard let request = requestTypes.parse(line) else { return .unknownRequest }
+        guard var fields = request.auditFields else { return await answer(request) }
         let caller = await LocalCaller.of(channel)
         fields.add(.callerType, "Operator")
         caller?.add(to: &fields)
         let auditRecord = AuditRecordBuilder(AuditRecord(fields, at: WallClock.now.millisecondsSince1970))
         let wasRecording = node.trail?.recording.isRecordingCalls == true
         let answer = await LocalCaller.$current.withValue(caller) {
-            await AuditRecordBuilder.$current.withValue(wasRecording ? auditRecord : nil) { await self.answer(call) }
+            await AuditRecordBuilder.$current.withValue(wasRecording ? auditRecord : nil) { await self.answer(request) }
         }
         guard let trail = node.trail, wasRecording || trail.recording.isRecordingCalls else { return answer }
         auditRecord.add {
@@ -61,29 +61,20 @@ package struct AdminHandler: Sendable {
         return answer
     }
 
-    private func parse(_ line: Data) -> AdminCall? {
-        if let request = ClusterAccountRequest(line: line) {
-            return AdminCall(request: request) { try await request.answer(on: node) }
-        }
-        guard let request = ClusterRequest(line: line) else {
-            return capabilities.lazy.compactMap { $0.parseAdminRequest(line, on: node) }.first
-        }
-        let handler = ClusterHandler(
-            node: node, removalObservers: capabilities.compactMap { $0 as? any RemovalObserver })
-        return AdminCall(request: request) { try await handler.answer(request) }
-    }
-
-    private func answer(_ call: AdminCall) async -> Response {
-        guard let (time, stalls) = AdminServer.arrival else { return await run(call) }
+    private func answer(_ request: any AdminRequest) async -> Response {
+        guard let (time, stalls) = AdminServer.arrival else { return await run(request) }
         // A command may prepare its first write for as long as its client waits.
         let arrival = RequestArrival(
-            at: time, stalls: stalls, preparationSeconds: call.request.timeoutSeconds, isMultiStep: true)
-        return await arrival.handle { await run(call) }
+            at: time, stalls: stalls, preparationSeconds: request.timeoutSeconds, isMultiStep: true)
+        return await arrival.handle { await run(request) }
     }
 
-    private func run(_ call: AdminCall) async -> Response {
+    private func run<Request: AdminRequest>(_ request: Request) async -> Response {
         do {
-            return try await call.answer()
+            for capability in node.capabilities {
+                if let response = try await capability.answerByRoute(request) { return response }
+            }
+            return Request.response(for: try await request.answer(on: node))
         } catch ProposalFailure.unavailable where RequestArrival.current?.hasStalled == true {
             AuditRecordBuilder.current?.add { $0 = $0.with(.unknown) }
             let progress = RequestArrival.current?.hasWritten == true ? "was partly done" : "waited"
@@ -128,10 +119,11 @@ extension AdminHandler.Response {
         let bytes = JSONText.bytes(value)
         self.init(body: SecretBytes(copying: bytes.span.bytes))
     }
+}
 
-    /// Creates a response that carries a token, which `LocalNodeOptions.sendAndPrint(tokenIn:)` parses.
-    package init(token: SecretBytes, expiresAt: Timestamp) {
-        self.init(
-            body: SecretBytes(#"{"token":""#, token, #"","expires_at":\#(expiresAt.millisecondsSince1970 / 1_000)}"#))
+extension SecretBytes {
+    /// Creates the JSON answer that carries a token, which ``LocalNodeOptions/show(tokenIn:)`` parses.
+    package convenience init(token: SecretBytes, expiresAt: Timestamp) {
+        self.init(#"{"token":""#, token, #"","expires_at":\#(expiresAt.millisecondsSince1970 / 1_000)}"#)
     }
 }

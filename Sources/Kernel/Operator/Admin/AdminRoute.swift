@@ -1,48 +1,42 @@
-internal import FoundationEssentials
+internal import CommandLine
 
-/// One type of ``AdminRequest``, and a capability's handler for it. A route needs no running node, so even a sealed
-/// node recognizes all requests.
-package struct AdminRoute<Owner: Sendable>: Sendable {
-    fileprivate let type: any AdminRequest.Type
-    /// Parses a request line; returns nil if it is a different type of request.
-    fileprivate let parse: @Sendable (Data, Owner, NodeContext) -> AdminCall?
-
-    package init<Request: AdminRequest>(
-        _ type: Request.Type, answer: @escaping @Sendable (Owner, Request) async throws -> AdminHandler.Response
-    ) {
-        self.init(type) { owner, request, _ in try await answer(owner, request) }
-    }
-
-    private init<Request: AdminRequest>(
-        _ type: Request.Type,
-        answer: @escaping @Sendable (Owner, Request, NodeContext) async throws -> AdminHandler.Response
-    ) {
-        self.type = type
-        parse = { line, owner, node in
-            Request(line: line).map { request in AdminCall(request: request) { try await answer(owner, request, node) }
-            }
-        }
-    }
-
-    /// Creates the route for an ``AdminQuery`` that ``AdminClient`` sends over the admin socket.
-    package static func adminQuery<Query: AdminQuery>(_ type: Query.Type) -> Self {
-        Self(AdminQueryRequest<Query>.self) { _, request, node in
-            AdminHandler.Response(json: try await request.question.answer(for: .operator, on: node))
-        }
-    }
+/// A group of requests that are cases of one enum, and are answered by an ``AdminRoute``.
+package protocol AdminRequestEnum: AdminRequest where Answer == Void {
+    static var jsonWrapperKey: String? { get }
 }
 
-/// A parsed request, and its handler.
-struct AdminCall: Sendable {
-    let request: any AdminRequest
-    let answer: @Sendable () async throws -> AdminHandler.Response
+extension AdminRequestEnum {
+    package static var path: [String] { jsonWrapperKey.map { [$0, "_0"] } ?? [] }
+    package static var impact: AdminImpact { .needsConsent }
+    package func answer(on node: NodeContext) async throws { throw CommandFailure.notServingYet }
+}
+
+/// A capability's handler for an ``AdminRequestEnum``.
+package struct AdminRoute<Owner: Sendable>: Sendable {
+    fileprivate let type: any AdminRequest.Type
+    fileprivate let answer: @Sendable (any AdminRequest, Owner) async throws -> AdminHandler.Response?
+
+    package init<Request: AdminRequestEnum>(
+        _ type: Request.Type, answer: @escaping @Sendable (Owner, Request) async throws -> AdminHandler.Response
+    ) {
+        self.type = type
+        self.answer = { request, owner in
+            guard let request = request as? Request else { return nil }
+            return try await answer(owner, request)
+        }
+    }
 }
 
 extension Capability {
-    static var requestTypes: [any AdminRequest.Type] { adminRoutes.map { $0.type } }
+    package static var adminRoutes: [AdminRoute<Self>] { [] }
+    package static var adminRequests: [any AdminRequest.Type] { [] }
 
-    /// - Returns: Nil if the line is not one of this capability's requests.
-    func parseAdminRequest(_ line: Data, on node: NodeContext) -> AdminCall? {
-        Self.adminRoutes.lazy.compactMap { $0.parse(line, self, node) }.first
+    static var requestTypes: [any AdminRequest.Type] { adminRequests + adminRoutes.map { $0.type } }
+
+    func answerByRoute(_ request: any AdminRequest) async throws -> AdminHandler.Response? {
+        for route in Self.adminRoutes {
+            if let response = try await route.answer(request, self) { return response }
+        }
+        return nil
     }
 }

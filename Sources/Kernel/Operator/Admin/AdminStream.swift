@@ -5,6 +5,9 @@ internal import Synchronization
 ///
 /// Used by one thread, which is not an event loop's.
 package final class AdminStream: Sendable {
+    /// Writes a response body, on a thread of its own.
+    package typealias Body = @Sendable (AdminStream) throws -> Void
+
     /// How long a reader may let a piece wait. The state's old pages are kept for it meanwhile.
     private static let patience = TimeAmount.seconds(30)
 

@@ -3,7 +3,7 @@ package import CommandLine
 package import Crypto
 
 /// The options of a command that sends requests to the node on this machine.
-package struct LocalNodeOptions: ParsableArguments {
+package struct LocalNodeOptions: ParsableArguments, AdminSender {
     @Option(help: "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR; default: the package's)")
     package var dataDir: String?
 
@@ -13,15 +13,20 @@ package struct LocalNodeOptions: ParsableArguments {
     package init() {}
 
     package var directory: DataDirectory { get throws(CommandFailure) { try DataDirectory(flag: dataDir) } }
+    package var adminClient: AdminClient { get throws { AdminClient(directory: try directory) } }
 
     package func sendRequest(_ request: some AdminRequest) throws -> SecretBytes {
         try AdminClient(directory: DataDirectory(flag: dataDir)).sendRequest(request)
     }
 
-    package func status() throws -> (status: ClusterStatus, json: SecretBytes) {
-        try AdminClient(directory: DataDirectory(flag: dataDir)).status()
+    /// Sends a request, and prints its answer as text, or the node's JSON.
+    package func sendAndPrint<Request: AdminRequest>(_ request: Request, text: (Request.Answer) throws -> String) throws
+    where Request.Answer: Codable {
+        let (answer, json) = try sendKeepingJSON(request)
+        if format == .json { FileHandles.print(json) } else { FileHandles.print(try text(answer)) }
     }
 
+    /// Prints an answer that ``SecretBytes/init(token:expiresAt:)`` has made.
     package func show(tokenIn answer: SecretBytes) throws {
         if format == .json { return FileHandles.print(answer) }
         // In {"token":"...",...}, the token is between the third and the fourth quotation mark.

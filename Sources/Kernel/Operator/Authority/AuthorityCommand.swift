@@ -6,10 +6,6 @@ internal import Glibc
 /// Prints the ``ClientCABundle``. It starts with `tls/ca.pem`, which needs no running node, and may hold certificates
 /// that the operator has added.
 struct AuthorityCommand: NodeFilesCommand {
-    struct Additions: Codable, Sendable {
-        var pem: String
-    }
-
     static let configuration = CommandConfiguration(
         commandName: "authority",
         abstract: "Show the certificate of the cluster's authority, for clients to trust.",
@@ -28,9 +24,8 @@ struct AuthorityCommand: NodeFilesCommand {
         let directory = try DataDirectory(flag: dataDir)
         var pem = try TextFile.read(directory.caFile)
         do {
-            let answer = try AdminClient(directory: directory).sendRequest(ClusterRequest.caAdditions)
-            pem +=
-                try (pem.utf8.last == UInt8(ascii: "\n") ? "" : "\n") + JSONText.value(Additions.self, from: answer).pem
+            let additions = try AdminClient(directory: directory).send(CAAdditionsRequest())
+            pem += (pem.utf8.last == UInt8(ascii: "\n") ? "" : "\n") + additions.pem
         } catch {
             // No warning before a node's first start, where `kubectl logs` would merge it into the file.
             if access(directory.knownNodesFile, F_OK) == 0 {

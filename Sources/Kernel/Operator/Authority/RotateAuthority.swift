@@ -24,7 +24,7 @@ package struct RotateAuthority: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        _ = try node.sendRequest(ClusterRequest.rotateAuthority(finishing: finish))
+        try node.send(RotateAuthorityRequest(finishing: finish))
         if endsAtOnce { return node.printSuccess("The step has begun. 'conclave cluster status' shows how far it is.") }
         var printedSummary = ""
         for poll in 1... {

@@ -188,7 +188,7 @@ extension ClusterCommands {
         var target: UInt64?
 
         func run() async throws {
-            _ = try running.sendRequest(ClusterRequest.transferLeadership(to: target))
+            try running.send(TransferLeadershipRequest(to: target))
             running.printSuccess("The leadership is handed over.")
         }
     }
@@ -197,8 +197,7 @@ extension ClusterCommands {
 extension LocalNodeOptions {
     /// Removes a node, and prints warnings on standard error about any of its data that could not be saved.
     fileprivate func remove(node id: UInt64) throws {
-        let answer = try sendRequest(ClusterRequest.removeNode(id))
-        for warning in (try? JSONText.value(RemovalReport.self, from: answer))?.warnings ?? [] {
+        for warning in try send(RemoveNodeRequest(number: id))?.warnings ?? [] {
             FileHandles.printToStandardError(warning)
         }
     }

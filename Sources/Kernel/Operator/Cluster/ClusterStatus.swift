@@ -1,6 +1,6 @@
 package import Node
 
-/// The response body of ``ClusterRequest/status``.
+/// The answer to ``ClusterStatusRequest``.
 package struct ClusterStatus: Sendable {
     package enum Health: String, Codable, Sendable {
         case healthy

@@ -23,8 +23,8 @@ extension ClusterCommands {
 
             func run() async throws {
                 try node.show(
-                    tokenIn: try node.sendRequest(
-                        ClusterRequest.createToken(
+                    tokenIn: try node.send(
+                        CreateJoinTokenRequest(
                             validSeconds: try DurationText.seconds(validFor, option: "--valid-for"))))
             }
         }
@@ -36,14 +36,13 @@ extension ClusterCommands {
             @OptionGroup var node: LocalNodeOptions
 
             func run() throws {
-                let json = try node.sendRequest(ClusterRequest.listTokens)
-                if node.format == .json { return FileHandles.print(json) }
-                let rows = try JSONText.value(JoinTokenList.self, from: json).tokens.map {
-                    [$0.id, $0.createdAt, $0.expiresAt, $0.usedBy.map { "node \($0)" } ?? "-"]
+                try node.sendAndPrint(ListJoinTokensRequest()) { list in
+                    let rows = list.tokens.map {
+                        [$0.id, $0.createdAt, $0.expiresAt, $0.usedBy.map { "node \($0)" } ?? "-"]
+                    }
+                    return rows.isEmpty
+                        ? "No token is valid.\n" : TextTable.text(["ID", "CREATED", "EXPIRES", "USED BY"], rows)
                 }
-                FileHandles.print(
-                    rows.isEmpty
-                        ? "No token is valid.\n" : TextTable.text(["ID", "CREATED", "EXPIRES", "USED BY"], rows))
             }
         }
 
@@ -60,7 +59,7 @@ extension ClusterCommands {
                 guard id.count == JoinTokenList.idLength, id.allSatisfy(\.isHexDigit) else {
                     throw CommandFailure("that is not the ID of a token; 'conclave cluster token list' shows the IDs")
                 }
-                _ = try node.sendRequest(ClusterRequest.revokeToken(id: id.lowercased()))
+                try node.send(RevokeJoinTokenRequest(id: id.lowercased()))
                 node.printSuccess("The token \(id) is revoked.")
             }
         }

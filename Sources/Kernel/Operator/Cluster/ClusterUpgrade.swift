@@ -38,7 +38,7 @@ extension ClusterCommands {
         func run() async throws {
             if hold || activate {
                 guard try canNodeAcceptHold() else { return try writeHoldFile() }
-                _ = try node.sendRequest(ClusterRequest.holdUpgrade(hold))
+                try node.send(HoldUpgradeRequest(isHeld: hold))
             }
             let deadline = ContinuousClock.now + Self.activationTimeout
             var (status, json) = try node.status()

@@ -87,7 +87,7 @@ struct GetStatus: AdminQuery {
     func send(_ node: AdminClient) throws -> StatusReport {
         var report: StatusReport
         do {
-            report = try JSONText.value(StatusReport.self, from: try node.sendRequest(ClusterRequest.findings))
+            report = try node.send(FindingsRequest())
         } catch let refusal as CommandFailure where refusal.isUnknownRequest {
             report = StatusReport(ofOlderNode: try node.status().status, at: WallClock.now)
         }

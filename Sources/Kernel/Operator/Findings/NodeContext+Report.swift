@@ -53,7 +53,7 @@ extension NodeContext {
     /// Answers `conclave status` synchronously while the disk hangs. A task could not, since all threads that run tasks
     /// may be blocked on the state.
     package func answerWhileDiskHangs(_ line: Data) -> AdminHandler.Response? {
-        guard member.isDiskHanging, case .findings? = ClusterRequest(line: line) else { return nil }
+        guard member.isDiskHanging, FindingsRequest(line: line) != nil else { return nil }
         var hangFinding = Finding.diskHangs(on: member.node.id.raw)
         hangFinding.since = member.node.clock.now
         return AdminHandler.Response(json: StatusReport(findings: findings.activeFindings + [hangFinding]))

@@ -23,16 +23,11 @@ package struct RotateKeys: AsyncParsableCommand {
         help: "End all sessions of this region, and revoke unused join and pairing tokens.")
     var endsSessions = false
 
-    /// The node's response. A node of an older release sends no body.
-    struct Response: Codable {
-        var replacesSessionKey: Bool
-    }
-
     package init() {}
 
     package func run() async throws {
-        let answer = try node.sendRequest(endsSessions ? ClusterRequest.rotateKeysAndEndSessions : .rotateKeys)
-        if (try? JSONText.value(Response.self, from: answer))?.replacesSessionKey != true {
+        let start = try endsSessions ? node.send(RotateKeysAndEndSessionsRequest()) : node.send(RotateKeysRequest())
+        if start?.replacesSessionKey != true {
             FileHandles.printToStandardError(
                 "The key of session tokens stays. To replace it, finish the upgrade to release 0.9.0, and run this command again."
             )

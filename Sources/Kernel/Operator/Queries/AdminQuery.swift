@@ -19,7 +19,7 @@ package protocol AdminQuery: Codable, Sendable {
 
     /// Runs the query on the node, for a caller who is already authorized.
     ///
-    /// - Throws: `CommandFailure` or `CommandFailure` if the query cannot be answered; `APIError` for any other refusal.
+    /// - Throws: `CommandFailure` if the query cannot be answered; `APIError` for any other refusal.
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer
 
     /// Sends the query over the admin socket, with ``AdminClient/query(_:)`` or with the requests that nodes of earlier

@@ -5,41 +5,54 @@ internal import CommandLine
 internal import Node
 internal import State
 
-/// The admin socket requests of `conclave cluster account`. The response body is a ``ClusterAccountResponse``.
-package enum ClusterAccountRequest: AdminRequest {
-    case show
-    /// Nil unsets the cluster account.
-    case set(String?)
+struct ShowClusterAccountRequest: AdminRequest {
+    static let path = ["clusterAccount", "_0", "show"]
+    static let impact = AdminImpact.harmless
+    var auditFields: AuditFields? { nil }
 
-    package static var jsonWrapperKey: String? { "clusterAccount" }
-    package var timeoutSeconds: Int { 60 }
-
-    package var auditFields: AuditFields? {
-        guard case .set(let account) = self else { return nil }
-        return AuditFields(
-            .write, account == nil ? KernelAuditAction.unsetClusterAccount : .setClusterAccount, ["account": account])
-    }
-
-    func answer(on node: NodeContext) async throws -> AdminHandler.Response {
+    func answer(on node: NodeContext) async throws -> ClusterAccountAnswer {
         try await node.member.catchUp()
-        if case .set(let text) = self {
-            let account = try text.map { text in
-                guard let account = AccountID(text) else {
-                    throw CommandFailure("'\(text)' is not the number of an account, which has twelve digits")
-                }
-                guard try node.store.accounts().contains(account) else { throw CommandFailure.noAccount(account) }
-                return account
-            }
-            let outcome = try await node.member.proposeAndWait(Command(ClusterAccountCommand(account)))
-            guard outcome == .done else { throw CommandFailure("the cluster's account cannot be changed: \(outcome)") }
-        }
-        return AdminHandler.Response(
-            json: ClusterAccountResponse(account: try node.store.clusterAccount()?.description))
+        return ClusterAccountAnswer(account: try node.store.clusterAccount()?.description)
     }
 }
 
-private struct ClusterAccountResponse: Codable {
+package struct SetClusterAccountRequest: AdminRequest {
+    /// Nil unsets the cluster account.
     let account: String?
+
+    enum CodingKeys: String, CodingKey { case account = "_0" }
+
+    package static let path = ["clusterAccount", "_0", "set"]
+    package static let impact = AdminImpact.harmless
+    package var auditFields: AuditFields? {
+        AuditFields(
+            .write, account == nil ? KernelAuditAction.unsetClusterAccount : .setClusterAccount, ["account": account])
+    }
+
+    package init(account: String?) { self.account = account }
+
+    package func answer(on node: NodeContext) async throws -> ClusterAccountAnswer {
+        try await node.member.catchUp()
+        let id = try account.map { text in
+            guard let id = AccountID(text) else {
+                throw CommandFailure("'\(text)' is not the number of an account, which has twelve digits")
+            }
+            guard try node.store.accounts().contains(id) else { throw CommandFailure.noAccount(id) }
+            return id
+        }
+        let outcome = try await node.member.proposeAndWait(Command(ClusterAccountCommand(id)))
+        guard outcome == .done else { throw CommandFailure("the cluster's account cannot be changed: \(outcome)") }
+        return ClusterAccountAnswer(account: try node.store.clusterAccount()?.description)
+    }
+}
+
+package struct ClusterAccountAnswer: Codable, Sendable {
+    let account: String?
+
+    fileprivate var text: String {
+        account.map { "The account \($0) is the cluster's: its callers may look at all accounts of this region.\n" }
+            ?? "No account is the cluster's: each caller sees its own account only.\n"
+    }
 }
 
 extension ClusterCommands {
@@ -62,7 +75,7 @@ extension ClusterCommands {
                 discussion: "Example:\n  conclave cluster account show")
             @OptionGroup var node: LocalNodeOptions
 
-            func run() async throws { try sendAndPrint(.show, node) }
+            func run() async throws { try node.sendAndPrint(ShowClusterAccountRequest(), text: \.text) }
         }
 
         struct SetAccount: AsyncParsableCommand {
@@ -73,7 +86,7 @@ extension ClusterCommands {
             @Argument(help: "The number of the account.")
             var account: String
 
-            func run() async throws { try sendAndPrint(.set(account), node) }
+            func run() async throws { try node.sendAndPrint(SetClusterAccountRequest(account: account), text: \.text) }
         }
 
         struct Unset: AsyncParsableCommand {
@@ -83,18 +96,7 @@ extension ClusterCommands {
                 discussion: "Example:\n  conclave cluster account unset")
             @OptionGroup var node: LocalNodeOptions
 
-            func run() async throws { try sendAndPrint(.set(nil), node) }
-        }
-
-        private static func sendAndPrint(_ request: ClusterAccountRequest, _ node: LocalNodeOptions) throws {
-            let json = try node.sendRequest(request)
-            if node.format == .json { return FileHandles.print(json) }
-            let account = try JSONText.value(ClusterAccountResponse.self, from: json).account
-            FileHandles.print(
-                account.map {
-                    "The account \($0) is the cluster's: its callers may look at all accounts of this region.\n"
-                }
-                    ?? "No account is the cluster's: each caller sees its own account only.\n")
+            func run() async throws { try node.sendAndPrint(SetClusterAccountRequest(account: nil), text: \.text) }
         }
     }
 }

@@ -1,7 +1,7 @@
 package import API
 internal import CommandLine
 
-/// The kernel's admin queries. On the admin socket, each is sent as a ``ClusterRequest``.
+/// The kernel's admin queries. On the admin socket, each is sent as the request that older nodes know.
 package enum KernelQueries {
     package static let service = Service.adminQueries(GetStatus.self, GetClusterStatus.self)
 }

@@ -37,18 +37,16 @@ package struct ClusterVerify: ParsableCommand {
     package func run() throws {
         if let repairFrom { return try repair(from: repairFrom) }
         let progress = ProgressLine("Verifying the nodes")
-        let answer = Result { try node.sendRequest(ClusterRequest.verify) }
+        let answer = Result { try node.send(VerifyStatesRequest()) }
         progress.end()
-        let report = try JSONText.value(Report.self, from: try answer.get())
+        let report = try answer.get()
         FileHandles.print(node.format == .json ? JSONText.line(report) : report.text)
         guard report.isHealthy else { throw ExitCode(1) }
     }
 
     private func repair(from source: UInt64) throws {
         func requestRepair(isConfirmed: Bool) throws -> RepairPlan {
-            try JSONText.value(
-                RepairPlan.self,
-                from: try node.sendRequest(ClusterRequest.repairStates(from: source, isConfirmed: isConfirmed)))
+            try node.send(RepairStatesRequest(source: source, isConfirmed: isConfirmed))
         }
         func printPlan(_ plan: RepairPlan) { FileHandles.print(node.format == .json ? JSONText.line(plan) : plan.text) }
         let plan = try requestRepair(isConfirmed: false)

@@ -24,9 +24,9 @@ package struct Compact: ParsableCommand {
 
     package func run() throws {
         let progress = ProgressLine("Compacting the state file")
-        let answer = Result { try node.sendRequest(ClusterRequest.compact) }
+        let answer = Result { try node.send(CompactRequest()) }
         progress.end()
-        let report = try JSONText.value(Report.self, from: try answer.get())
+        let report = try answer.get()
         let message =
             "The state file had \(Self.formatSize(report.bytesBefore)), and now has \(Self.formatSize(report.bytesAfter)).\n"
         FileHandles.print(node.format == .json ? JSONText.line(report) : message)

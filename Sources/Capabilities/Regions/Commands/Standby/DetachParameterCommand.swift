@@ -30,7 +30,7 @@ struct DetachParameterCommand: AsyncParsableCommand {
     }
 }
 
-enum ParameterReplicaRequest: AdminRequest {
+enum ParameterReplicaRequest: AdminRequestEnum {
     case detach(name: String, account: String)
 
     static var jsonWrapperKey: String? { "parameterReplica" }

@@ -12,7 +12,7 @@ internal import State
 
 /// The requests that `conclave region standby add`, `list` and `remove` send to a running node. The response body of
 /// each is a ``StandbyList``.
-enum StandbyRequest: AdminRequest {
+enum StandbyRequest: AdminRequestEnum {
     case add(region: String, account: String?, prefixes: [String])
     /// Without an account and prefixes, removes all rules of the region.
     case remove(region: String, account: String?, prefixes: [String])

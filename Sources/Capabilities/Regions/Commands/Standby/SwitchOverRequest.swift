@@ -8,7 +8,7 @@ internal import State
 
 /// The requests that `conclave region switch-over` sends to a running node. The response body of each is a
 /// ``SwitchOverStatus``.
-enum SwitchOverRequest: AdminRequest {
+enum SwitchOverRequest: AdminRequestEnum {
     case plan(target: String)
     /// Starts a switch-over, or finds the one that is under way.
     case begin(target: String)

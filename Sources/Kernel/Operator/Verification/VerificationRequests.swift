@@ -1,3 +1,4 @@
+package import AuditRecords
 internal import CommandLine
 internal import LMDB
 internal import Node
@@ -6,14 +7,17 @@ internal import State
 internal import Synchronization
 internal import struct Raft.NodeID
 
-/// Handles `conclave cluster verify` and `conclave operator compact` in a running node. Thread-safe.
-struct VerificationHandler: Sendable {
+/// Has every node verify its state, and compares them.
+package struct VerifyStatesRequest: AdminRequest {
     /// Allows for several comparisons, which busy nodes make every four seconds.
     private static let comparisonTimeout = Swift.Duration.seconds(15)
 
-    let node: NodeContext
+    package static let path = ["verify"]
+    package static let impact = AdminImpact.harmless
+    package var timeoutSeconds: Int { 3_600 }
+    package var auditFields: AuditFields? { nil }
 
-    func verify() async throws -> ClusterVerify.Report {
+    package func answer(on node: NodeContext) async throws -> ClusterVerify.Report {
         let startIndex = node.member.node.applier.visibleIndex
         let results = try await node.member.verifyStates()
         let passedNodes = results.filter { $0.value.result == .passed }.keys.map(\.raw)
@@ -33,9 +37,23 @@ struct VerificationHandler: Sendable {
             try await Task.sleep(for: .milliseconds(200))
         }
     }
+}
 
-    /// Replaces every state that is damaged or differs from that of `source`.
-    func repair(from source: UInt64, isConfirmed: Bool) async throws -> ClusterVerify.RepairPlan {
+/// Replaces every state that is damaged or differs from that of ``source``.
+package struct RepairStatesRequest: AdminRequest {
+    package let source: UInt64
+    /// If false, nothing changes.
+    package let isConfirmed: Bool
+
+    enum CodingKeys: String, CodingKey { case source = "from", isConfirmed }
+
+    package static let path = ["repairStates"]
+    package static let impact = AdminImpact.needsConsent
+    package var auditFields: AuditFields? {
+        isConfirmed ? AuditFields(.write, KernelAuditAction.repairStates, ["source": "\(source)"]) : nil
+    }
+
+    package func answer(on node: NodeContext) async throws -> ClusterVerify.RepairPlan {
         let view = try await node.member.refreshView()
         guard let sourceStatus = view.allStatuses.first(where: { $0.id == source }) else {
             throw CommandFailure("node \(source) does not answer; 'conclave cluster status' shows the nodes that do")
@@ -82,8 +100,16 @@ struct VerificationHandler: Sendable {
         }
         return plan
     }
+}
 
-    func compact() async throws -> Compact.Report {
+/// Rewrites this node's state file without its free space.
+struct CompactRequest: AdminRequest {
+    static let path = ["compact"]
+    static let impact = AdminImpact.harmless
+    var timeoutSeconds: Int { 3_600 }
+    var auditFields: AuditFields? { AuditFields(.write, KernelAuditAction.compactState) }
+
+    func answer(on node: NodeContext) async throws -> Compact.Report {
         guard !node.isCompacting.exchange(true, ordering: .acquiringAndReleasing) else {
             throw CommandFailure("the node is compacting its state already; wait until it has finished")
         }

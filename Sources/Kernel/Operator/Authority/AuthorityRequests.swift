@@ -1,3 +1,4 @@
+internal import AuditRecords
 internal import ClusterIdentity
 internal import CommandLine
 internal import Crypto
@@ -7,35 +8,58 @@ internal import Telemetry
 
 internal import struct Raft.NodeID
 
-extension ClusterHandler {
+/// Returns the CAs that clients need beside this cluster's own.
+struct CAAdditionsRequest: AdminRequest {
+    struct Answer: Codable {
+        var pem: String
+    }
+
+    static let path = ["caAdditions"]
+    static let impact = AdminImpact.harmless
+    var timeoutSeconds: Int { 10 }
+    var auditFields: AuditFields? { nil }
+
     /// Answers from this node's state if no majority answers in time, since clients also need the CAs in an outage.
-    func caAdditions() async throws -> Response {
-        _ = await NodeContext.withTimeout(.seconds(2)) { try await member.stateHandle.catchUpUnlessStalled() }
+    func answer(on node: NodeContext) async throws -> Answer {
+        _ = await NodeContext.withTimeout(.seconds(2)) { try await node.member.stateHandle.catchUpUnlessStalled() }
         guard let bundle = try ClientCABundle(node.store) else { throw CommandFailure.notServingYet }
-        return Response(json: AuthorityCommand.Additions(pem: bundle.additionsPEM))
+        return Answer(pem: bundle.additionsPEM)
     }
 }
 
-/// The operator's two steps of a ``CARotation``. Each request is safe to repeat.
-extension ClusterHandler {
-    func rotateAuthority(finishing: Bool) async throws -> Response {
+/// One of the operator's two steps of a ``CARotation``. It is safe to repeat, and answered once the cluster has
+/// recorded it.
+struct RotateAuthorityRequest: AdminRequest {
+    /// False for the first step.
+    let finishing: Bool
+
+    static let path = ["rotateAuthority"]
+    /// The second step drops the old CA, and with it every client that trusts only that one.
+    static let impact = AdminImpact.intended
+    var auditFields: AuditFields? {
+        AuditFields(.write, finishing ? KernelAuditAction.finishAuthorityRotation : .beginAuthorityRotation)
+    }
+
+    func answer(on node: NodeContext) async throws {
+        let member = node.member
         guard member.node.board.featureLevel >= .v0_9 else {
             throw CommandFailure(
                 "the authority can be rotated once every node runs release \(FeatureLevel.v0_9.release ?? "") "
                     + "and the upgrade is not held; see 'conclave cluster upgrade'")
         }
         try await member.catchUp()
-        guard let command = try await finishing ? finishRotationCommand() : beginRotationCommand() else {
-            return Response()
+        guard let command = try await finishing ? node.finishRotationCommand() : node.beginRotationCommand() else {
+            return
         }
         guard try await member.proposeAndWait(command) == .done else {
             throw CommandFailure("another change of the cluster came first; run the command again")
         }
-        return Response()
     }
+}
 
+extension NodeContext {
     /// - Returns: The command that begins the rotation, or nil if this step has already begun.
-    private func beginRotationCommand() async throws -> Command? {
+    fileprivate func beginRotationCommand() async throws -> Command? {
         let view = try await member.refreshView()
         if let progress = try member.caRotationProgress(by: view) {
             guard progress.phase.endsAutomatically else { return nil }
@@ -51,12 +75,12 @@ extension ClusterHandler {
             throw CommandFailure(
                 "the clocks of this node and node \(skewedPeer.id) differ by more than five minutes; set them first")
         }
-        let newCA = try ClusterAuthority.make(keyring: node.store.keyring, now: now, isSuccessor: true)
+        let newCA = try ClusterAuthority.make(keyring: store.keyring, now: now, isSuccessor: true)
         return .cluster(.authority(.beginRotation(nextPEM: newCA.authorityPEM, sealedNextKey: newCA.sealedKey)))
     }
 
     /// - Returns: The command that ends the first phase, or nil if this step has already begun.
-    private func finishRotationCommand() async throws -> Command? {
+    fileprivate func finishRotationCommand() async throws -> Command? {
         guard let progress = try await settledProgress() else {
             throw CommandFailure(
                 "no rotation of the authority is under way; begin one with: conclave operator rotate-authority")
