@@ -178,6 +178,14 @@ def test_lists_and_not_found_work_inside_the_rule(pair):
             assert error_of(pair.moved, search, {"Prefix": prefix}) == error
 
 
+def test_an_empty_token_asks_for_the_first_page_of_a_path_outside_the_rule(pair):
+    for action, members in (
+        ("ssm:GetParametersByPath", {"Path": "/other"}),
+        ("ssm:DescribeParameters", {"ParameterFilters": [{"Key": "Path", "Values": ["/other"]}]}),
+    ):
+        assert error_of(pair.moved, action, {**members, "NextToken": ""}) == NOT_SERVED, action
+
+
 def test_the_local_items_of_a_batch_stay_local(pair):
     secret, parameter = arns("app/db", HOME)
     assert error_of(pair.away, "BatchGetSecretValue", {"SecretIdList": [secret, "other/own"]}) is None

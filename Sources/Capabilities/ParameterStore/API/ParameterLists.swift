@@ -67,7 +67,7 @@ enum GetParametersByPath: ReadOperation {
         }
         try call.requireNotTakenOver(matches.map { ItemSelector(.parameter, $0.record.id.resource) })
         // An empty answer for a path outside the rule would say that the other region has nothing there.
-        if matches.isEmpty, input.token == nil {
+        if matches.isEmpty, input.token?.isEmpty != false {
             try call.requireReachable(ItemSelector(.parameter, folder, match: .prefix))
         }
         var outputs: [ParameterOutput] = []
@@ -150,7 +150,7 @@ enum DescribeParameters: Operation {
             }
         }.map { page throws(APIError) in
             let (records, cursor) = page
-            if call.failover != nil, records.isEmpty, input.token == nil { try requireRule(touching: range, call) }
+            if call.failover != nil, records.isEmpty, startCursor == nil { try requireRule(touching: range, call) }
             return ClosureOutput { json in
                 json.member("NextToken", ifPresent: call.pageToken(for: cursor, scope))
                 json.array("Parameters", records) { json, record in
