@@ -68,6 +68,13 @@ package final class NodeContext: Sendable {
         return services
     }
 
+    /// Returns ``services()`` once this node has applied every change that the cluster has confirmed.
+    package func caughtUpServices() async throws -> Services {
+        let services = try services()
+        try await services.stateHandle.catchUpUnlessStalled()
+        return services
+    }
+
     package func setAPIServer(_ server: HTTPServer) { apiServer.withLock { $0 = server } }
 
     /// Ends the clients' open connections without failing a request. The node still accepts new ones.

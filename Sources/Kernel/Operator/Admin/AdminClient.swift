@@ -24,12 +24,16 @@ package struct AdminClient: AdminSender, Sendable {
     ///
     /// - Throws: ``NodeNotRunning``; ``CommandFailure`` with the node's error message; or any error from `onChunk`.
     package func sendRequest(_ request: some AdminRequest, onChunk: (UnsafeRawBufferPointer) throws -> Void) throws {
-        let reader = try beginRequest(request)
-        var chunk = [UInt8](repeating: 0, count: 65_536)
-        defer { chunk.withUnsafeMutableBytes { wipe($0) } }
-        while case let count = try reader.receive(&chunk, 0), count > 0 {
-            try chunk.withUnsafeBytes { try onChunk(UnsafeRawBufferPointer(rebasing: $0.prefix(count))) }
-        }
+        try beginRequest(request).readBody(onChunk)
+    }
+
+    /// Sends a request as the line that `admin-requests.tsv` pins, and returns the response body. Only for a module
+    /// that cannot import the request's type.
+    package func send(pinnedLine line: StaticString, timeoutSeconds: Int) throws -> SecretBytes {
+        var body: [UInt8] = []
+        defer { body.withUnsafeMutableBytes { wipe($0) } }
+        try beginRequest(line: Array("\(line)".utf8), timeoutSeconds: timeoutSeconds).readBody { body += $0 }
+        return SecretBytes(copying: body.span.bytes)
     }
 
     /// Sends a request, and reads the result line that says whether the node accepted it.
@@ -37,9 +41,12 @@ package struct AdminClient: AdminSender, Sendable {
     /// - Returns: The response, positioned at the start of its body.
     /// - Throws: ``NodeNotRunning``, or ``CommandFailure`` with the node's error message.
     package func beginRequest(_ request: some AdminRequest) throws -> AdminResponseReader {
-        let reader = AdminResponseReader(descriptor: try connectSocket(), timeoutSeconds: request.timeoutSeconds)
-        var line = [UInt8](try request.line())
-        line.append(UInt8(ascii: "\n"))
+        try beginRequest(line: [UInt8](try request.line()), timeoutSeconds: request.timeoutSeconds)
+    }
+
+    private func beginRequest(line: [UInt8], timeoutSeconds: Int) throws -> AdminResponseReader {
+        let reader = AdminResponseReader(descriptor: try connectSocket(), timeoutSeconds: timeoutSeconds)
+        let line = line + [UInt8(ascii: "\n")]
         guard Glibc.send(reader.descriptor, line, line.count, CInt(MSG_NOSIGNAL)) == line.count else {
             throw AdminResponseReader.errnoFailure("cannot ask the node")
         }
@@ -131,8 +138,16 @@ package struct AdminResponseReader: ~Copyable {
         return line
     }
 
+    fileprivate func readBody(_ onChunk: (UnsafeRawBufferPointer) throws -> Void) throws {
+        var chunk = [UInt8](repeating: 0, count: 65_536)
+        defer { chunk.withUnsafeMutableBytes { wipe($0) } }
+        while case let count = try receive(&chunk, 0), count > 0 {
+            try chunk.withUnsafeBytes { try onChunk(UnsafeRawBufferPointer(rebasing: $0.prefix(count))) }
+        }
+    }
+
     /// - Returns: The number of bytes received; 0 at the end of the response.
-    fileprivate func receive(_ chunk: inout [UInt8], _ flags: CInt) throws(CommandFailure) -> Int {
+    private func receive(_ chunk: inout [UInt8], _ flags: CInt) throws(CommandFailure) -> Int {
         while true {
             let count = recv(descriptor, &chunk, chunk.count, flags)
             if count >= 0 { return count }
