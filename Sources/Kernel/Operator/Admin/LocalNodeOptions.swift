@@ -22,8 +22,9 @@ package struct LocalNodeOptions: ParsableArguments, AdminSender {
     /// Sends a request, and prints its answer as text, or the node's JSON.
     package func sendAndPrint<Request: AdminRequest>(_ request: Request, text: (Request.Answer) throws -> String) throws
     where Request.Answer: Codable {
-        let (answer, json) = try sendKeepingJSON(request)
-        if format == .json { FileHandles.print(json) } else { FileHandles.print(try text(answer)) }
+        // The JSON is not decoded, so that it is printed even if the node is of another release.
+        if format == .json { return FileHandles.print(try adminClient.sendRequest(request)) }
+        FileHandles.print(try text(send(request)))
     }
 
     /// Prints an answer that ``SecretBytes/init(token:expiresAt:)`` has made.
