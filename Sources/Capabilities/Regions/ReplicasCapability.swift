@@ -31,15 +31,19 @@ package struct ReplicasCapability: Capability {
     package static var limits: [LimitSection] { ReplicasLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRequests: [any AdminRequest.Type] { [CheckStandby.adminRequest] }
-    package static var adminRoutes: [AdminRoute<Self>] {
+    package static var adminRequests: [any AdminRequest.Type] {
         [
-            AdminRoute(RegionRequest.self) { try await $1.answer(on: $0.node) },
-            AdminRoute(AcceptTimelineRequest.self) { try await $1.answer(by: $0.listener.handler) },
-            AdminRoute(CompareRegionRequest.self) { try await $1.answer(by: $0.listener.handler) },
-            AdminRoute(StandbyRequest.self) { try await $1.answer(by: $0.listener.handler) },
-            AdminRoute(ParameterReplicaRequest.self) { try await $1.answer(by: $0.listener.handler) },
-            AdminRoute(SwitchOverRequest.self) { try await $1.answer(by: $0.listener.handler) },
+            CreateRegionTokenRequest.self, AddRegionRequest.self, RemoveRegionRequest.self, ListRegionsRequest.self,
+            SetRegionPausedRequest.self, AcceptTimelineRequest.self,
+            PromoteRegionRequest.self, RejoinRegionRequest.self,
+            ShowSharedAccountsRequest.self, ShareAccountsRequest.self, FollowAccountsRequest.self,
+            ReplaceAccountRequest.self, LeaveAccountsRequest.self,
+            ListReplacedItemsRequest.self, RestoreReplacedItemRequest.self,
+            CompareRegionRequest.self, PreviewComparisonRequest.self,
+            AddStandbyRulesRequest.self, RemoveStandbyRulesRequest.self, ListStandbyRulesRequest.self,
+            DetachParameterRequest.self, CheckStandby.adminRequest,
+            PlanSwitchOverRequest.self, BeginSwitchOverRequest.self, AdvanceSwitchOverRequest.self,
+            AbortSwitchOverRequest.self,
         ]
     }
 

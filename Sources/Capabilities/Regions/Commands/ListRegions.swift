@@ -1,5 +1,5 @@
 internal import API
-internal import CommandLine
+internal import AuditRecords
 internal import Operator
 
 /// Lists the paired regions for `conclave region list`. The node contacts each of them.
@@ -9,9 +9,7 @@ struct ListRegions: AdminQuery {
     static let requiresQuorum = true
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> RegionList {
-        let answer = try await RegionRequest.list.answer(on: node)
-        if let error = answer.error { throw CommandFailure(error) }
-        var list = try JSONText.value(RegionList.self, from: answer.body)
+        var list = try await ListRegionsRequest().answer(on: node)
         guard !viewer.canSeeCluster else { return list }
         // Redact everything that DescribeCluster does not show. A problem's text may name accounts and secrets.
         for index in list.regions.indices {
@@ -24,7 +22,15 @@ struct ListRegions: AdminQuery {
         return list
     }
 
-    func send(_ node: AdminClient) throws -> RegionList {
-        try JSONText.value(RegionList.self, from: try node.sendRequest(RegionRequest.list))
+    func send(_ node: AdminClient) throws -> RegionList { try node.send(ListRegionsRequest()) }
+}
+
+struct ListRegionsRequest: AdminRequest {
+    static let path = ["region", "_0", "list"]
+    static let impact = AdminImpact.harmless
+    var auditFields: AuditFields? { nil }
+
+    func answer(on node: NodeContext) async throws -> RegionList {
+        RegionList(regions: try await node.regionHandler().list().map(RegionList.Row.init))
     }
 }

@@ -21,24 +21,22 @@ struct PlanConfirmation: ParsableArguments {
     ///
     /// - Parameter confirmationText: What the operator must type to confirm.
     /// - Parameter makeRequest: Builds the request from whether it is confirmed and the ID of the confirmed plan.
-    func runOrPreview<Body: RegionPlan>(
-        _ type: Body.Type, typing confirmationText: String, _ node: LocalNodeOptions,
-        _ makeRequest: (Bool, String?) -> RegionRequest
-    ) throws {
+    func runOrPreview<Request: AdminRequest>(
+        typing confirmationText: String, _ node: LocalNodeOptions, _ makeRequest: (Bool, String?) -> Request
+    ) throws where Request.Answer: RegionPlan {
         var confirmedPlan = plan?.trimmed
         if confirmedPlan != nil {
             guard confirmation.hasConsentFlag else {
                 throw CommandFailure("--plan goes with --accept-data-loss")
             }
             // A node that returns no plan ID would ignore `--plan`, so check with a dry run first.
-            guard try JSONText.value(Body.self, from: try node.sendRequest(makeRequest(false, nil))).plan != nil else {
+            guard try node.send(makeRequest(false, nil)).plan != nil else {
                 throw CommandFailure("the node's release does not know --plan; upgrade it first")
             }
         }
         try confirmation.runOrPreview(typing: confirmationText, node.format) { isConfirmed in
-            let answer = try node.sendRequest(makeRequest(isConfirmed, confirmedPlan))
-            let body = try JSONText.value(Body.self, from: answer)
-            if node.format == .json { FileHandles.print(answer) } else { FileHandles.print(body.text) }
+            let (body, json) = try node.sendKeepingJSON(makeRequest(isConfirmed, confirmedPlan))
+            if node.format == .json { FileHandles.print(json) } else { FileHandles.print(body.text) }
             guard !isConfirmed else { return }
             if let id = body.plan {
                 confirmedPlan = id

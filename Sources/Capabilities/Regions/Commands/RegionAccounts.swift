@@ -2,7 +2,7 @@ internal import CommandLine
 internal import Replicas
 internal import State
 
-/// The response body for ``RegionRequest/accounts``.
+/// The answer to ``ShowSharedAccountsRequest``.
 struct RegionAccounts: Codable, Sendable {
     struct Row: Codable, Sendable {
         /// - `own`: Only this region has the account.

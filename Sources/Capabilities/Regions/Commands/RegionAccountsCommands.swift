@@ -17,7 +17,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
             discussion: "Example:\n  conclave region accounts show --data-dir /var/lib/conclave")
         @OptionGroup var node: LocalNodeOptions
 
-        func run() async throws { try node.sendAndPrint(.accounts, \RegionAccounts.text) }
+        func run() async throws { try node.sendAndPrint(ShowSharedAccountsRequest(), text: \.text) }
     }
 
     struct Share: AsyncParsableCommand {
@@ -36,7 +36,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
 
         func run() async throws {
             let revokedKeys = try node.locallyRevokedKeys(of: nil)
-            _ = try node.sendRequest(RegionRequest.shareAccounts(with: region.trimmed))
+            try node.send(ShareAccountsRequest(region: region.trimmed))
             if let revokedKeys {
                 FileHandles.printToStandardError(
                     "Warning: access keys that were revoked here stop working there once it follows: \(revokedKeys).")
@@ -65,7 +65,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
         var region: String
 
         func run() async throws {
-            _ = try node.sendRequest(RegionRequest.followAccounts(of: region.trimmed))
+            try node.send(FollowAccountsRequest(region: region.trimmed))
             node.printSuccess(
                 "The accounts that region \(region.trimmed) shares will arrive. To see them: conclave region accounts show"
             )
@@ -101,7 +101,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
                         "The users, groups, roles and policies of the account \(account) here will be lost. Its secrets and root keys stay.\n"
                     return FileHandles.print(node.format == .json ? "{\"done\":false}\n" : plan)
                 }
-                _ = try node.sendRequest(RegionRequest.replaceAccount(account, keepsHomeKeys: keepHomeKeys))
+                try node.send(ReplaceAccountRequest(account: account, keepsHomeKeys: keepHomeKeys))
                 node.printSuccess("The account \(account) will be as the home region has it.")
             }
         }
@@ -115,7 +115,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
         @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
-            _ = try node.sendRequest(RegionRequest.leaveAccounts)
+            try node.send(LeaveAccountsRequest())
             node.printSuccess(
                 "The accounts are this region's own. Keys that were shared go on working in each region until they are deactivated there."
             )
@@ -126,7 +126,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
 extension LocalNodeOptions {
     /// Lists the access keys that were revoked after `leave`, in one account or all; nil if there are none.
     fileprivate func locallyRevokedKeys(of account: String?) throws -> String? {
-        let rows = try JSONText.value(RegionAccounts.self, from: try sendRequest(RegionRequest.accounts)).accounts
+        let rows = try send(ShowSharedAccountsRequest()).accounts
         let ids = rows.filter { account == nil || $0.account == account }.flatMap { $0.revokedAccessKeys ?? [] }
         return ids.isEmpty ? nil : ids.joined(separator: ", ")
     }

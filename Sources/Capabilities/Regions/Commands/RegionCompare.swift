@@ -53,10 +53,9 @@ struct RegionCompare: AsyncParsableCommand {
     }
 
     private func compare(accepting plan: String?) throws -> ComparisonReport {
-        let request: CompareRegionRequest =
-            consent.confirmation.isDryRun
-            ? .preview(region: region.trimmed) : .compare(region: region.trimmed, acceptedPlan: plan)
-        return try JSONText.value(ComparisonReport.self, from: try node.sendRequest(request))
+        try consent.confirmation.isDryRun
+            ? node.send(PreviewComparisonRequest(region: region.trimmed))
+            : node.send(CompareRegionRequest(region: region.trimmed, acceptedPlan: plan))
     }
 }
 
@@ -87,31 +86,37 @@ struct ComparisonReport: Codable, Sendable {
     }
 }
 
-enum CompareRegionRequest: AdminRequestEnum {
-    case compare(region: String, acceptedPlan: String?)
-    case preview(region: String)
+/// Compares a region with this one, and repairs what loses nothing.
+struct CompareRegionRequest: AdminRequest {
+    let region: String
+    /// The ID of the plan whose other repairs the operator has confirmed.
+    let acceptedPlan: String?
 
-    static var jsonWrapperKey: String? { "comparison" }
-
+    static let path = ["comparison", "_0", "compare"]
+    static let impact = AdminImpact.needsConsent
     var timeoutSeconds: Int { 600 }
-
     var auditFields: AuditFields? {
-        switch self {
-        case .compare(let region, let plan):
-            AuditFields(
-                plan == nil ? .read : .write, ReplicasAuditAction.compareRegion, ["region": region, "plan": plan])
-        case .preview(let region): AuditFields(.read, ReplicasAuditAction.compareRegion, ["region": region])
-        }
+        AuditFields(
+            acceptedPlan == nil ? .read : .write, ReplicasAuditAction.compareRegion,
+            ["region": region, "plan": acceptedPlan])
     }
 
-    func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
-        guard let handler else { throw CommandFailure.notServingYet }
-        switch self {
-        case .compare(let region, let plan):
-            return AdminHandler.Response(json: try await handler.compare(with: region, acceptedPlan: plan))
-        case .preview(let region):
-            return AdminHandler.Response(json: try await handler.compare(with: region, isDryRun: true))
-        }
+    func answer(on node: NodeContext) async throws -> ComparisonReport {
+        try await node.regionHandler().compare(with: region, acceptedPlan: acceptedPlan)
+    }
+}
+
+/// Compares a region with this one, and repairs nothing.
+struct PreviewComparisonRequest: AdminRequest {
+    let region: String
+
+    static let path = ["comparison", "_0", "preview"]
+    static let impact = AdminImpact.harmless
+    var timeoutSeconds: Int { 600 }
+    var auditFields: AuditFields? { AuditFields(.read, ReplicasAuditAction.compareRegion, ["region": region]) }
+
+    func answer(on node: NodeContext) async throws -> ComparisonReport {
+        try await node.regionHandler().compare(with: region, isDryRun: true)
     }
 }
 

@@ -65,7 +65,7 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
                 arn = try node.replacedItems(startingWith: selection).arn(named: arn)
             }
             guard try confirmRestore(of: arn) else { return node.printSuccess("Nothing was changed.") }
-            _ = try node.sendRequest(RegionRequest.restoreReplaced(arn: arn))
+            try node.send(RestoreReplacedItemRequest(arn: arn))
             node.printSuccess(
                 ARN(arn)?.service == "ssm"
                     ? "The parameter is back. If it had expired, it has no policies now."
@@ -74,8 +74,7 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
 
         private func confirmRestore(of arn: String) throws -> Bool {
             // No name starts with an ARN, so the list itself is empty.
-            let response = try node.sendRequest(RegionRequest.replacedSecrets(prefix: arn, warningsFor: arn))
-            let plan = try JSONText.value(ReplacedSecrets.self, from: response).restoreWarnings
+            let plan = try node.send(ListReplacedItemsRequest(prefix: arn, warningsFor: arn)).restoreWarnings
             for warning in plan?.warnings ?? ["The node is too old to compare the regions' KMS keys for a restore."] {
                 FileHandles.printToStandardError("Warning: \(warning)")
             }
@@ -90,15 +89,15 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
 
 extension LocalNodeOptions {
     fileprivate func replacedItems(startingWith prefix: NameSelection) throws -> ReplacedSecrets {
-        let request = RegionRequest.replacedSecrets(prefix: prefix.isForParameters ? prefix.parameterPath : prefix.text)
-        var list = try JSONText.value(ReplacedSecrets.self, from: try sendRequest(request))
+        var list = try send(
+            ListReplacedItemsRequest(prefix: prefix.isForParameters ? prefix.parameterPath : prefix.text))
         // Filters again, because nodes do not know `ssm:`, and one of release 0.9.0 ignores the prefix.
         list.secrets.removeAll { !prefix.isPrefix(ofSecret: ARN($0.arn)?.resource(after: "secret:") ?? "") }
         return list
     }
 }
 
-/// The response body for ``RegionRequest/replacedSecrets(prefix:warningsFor:)``.
+/// The answer to ``ListReplacedItemsRequest``.
 struct ReplacedSecrets: Codable, Sendable {
     struct Row: Codable, Hashable, Sendable {
         var arn: String

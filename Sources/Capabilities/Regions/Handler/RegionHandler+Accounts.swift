@@ -1,4 +1,3 @@
-internal import CommandLine
 internal import Logging
 internal import RegionLinks
 package import Replicas
@@ -40,29 +39,5 @@ extension RegionHandler {
             try await localCluster.proposeAndWait(.accounts(.follow(region))),
             "the accounts do not follow region '\(region)'")
         localCluster.logger.notice("an operator set the accounts to follow a region", metadata: ["region": "\(region)"])
-    }
-
-    /// Discards the account's local users, roles and policies in favour of the home region's.
-    package func replaceAccount(_ accountID: String, keepingHomeKeys: Bool) async throws {
-        guard let account = AccountID(accountID) else {
-            throw CommandFailure("invalid account number: expected 12 digits")
-        }
-        if keepingHomeKeys, case let shared = try await accounts(), shared.locallyRevokedKeyIDs[account] != nil,
-            shared.accounts.contains(where: { $0.account == account && $0.syncState != nil })
-        {
-            try requireSuccess(
-                try await localCluster.proposeAndWait(.accounts(.discardLocalRevocations), in: account),
-                "the account \(account) stays as it is")
-        }
-        try requireSuccess(
-            try await localCluster.proposeAndWait(.accounts(.replaceAccount), in: account),
-            "the account \(account) stays as it is")
-        localCluster.logger.notice(
-            "an operator replaced an account with the home region's copy", metadata: ["account": "\(account)"])
-    }
-
-    package func leaveAccounts() async throws {
-        try requireSuccess(try await localCluster.proposeAndWait(.accounts(.leave)), "the accounts stay as they are")
-        localCluster.logger.notice("an operator stopped sharing accounts with other regions")
     }
 }

@@ -20,28 +20,6 @@ extension RegionHandler {
         }
     }
 
-    func detachParameter(named nameText: String, account accountText: String) async throws {
-        guard let account = AccountID(accountText) else {
-            throw CommandFailure("invalid account number: expected 12 digits")
-        }
-        guard nameText.utf8.count < ParameterName.byteCountMax, let name = try? ParameterName(nameText) else {
-            throw CommandFailure("invalid parameter name: give one like /shop/db/host")
-        }
-        let id = ParameterID(account: account, name: name)
-        let outcome = try await localCluster.handle.proposeAndWait(.parameterReplicas(.detach(id)))
-        if case .failed(let failure) = outcome, [.notReplica, .isPrimary].contains(failure.regionFailure) {
-            throw CommandFailure(
-                "this region has no replica of a parameter '\(name.displayName)' in account \(account); "
-                    + "for a secret, call StopReplicationToReplica")
-        }
-        if case .failed(let failure) = outcome, failure.regionFailure == .valuesWithheld {
-            throw CommandFailure(
-                "the replica's KMS key does not match its primary's; "
-                    + "fix the cause that 'conclave status' shows in the primary's region")
-        }
-        try requireSuccess(outcome, "the parameter stays a replica")
-    }
-
     func replacedParameters(namePrefix: String) throws -> (rows: [ReplacedSecrets.Row], omittedCount: Int) {
         var rows: [ReplacedSecrets.Row] = []
         var matchCount = 0

@@ -1,9 +1,6 @@
 internal import ArgumentParser
-internal import AuditRecords
 internal import CommandLine
 internal import Operator
-internal import RegionLinks
-internal import Replicas
 
 /// `conclave region standby detach`: the counterpart of StopReplicationToReplica for a parameter.
 struct DetachParameterCommand: AsyncParsableCommand {
@@ -24,30 +21,7 @@ struct DetachParameterCommand: AsyncParsableCommand {
     var account: String
 
     func run() async throws {
-        _ = try node.sendRequest(
-            ParameterReplicaRequest.detach(name: NameSelection(name.trimmed).name, account: account.trimmed))
+        try node.send(DetachParameterRequest(name: NameSelection(name.trimmed).name, account: account.trimmed))
         node.printSuccess("The parameter is independent. It can be changed here, and its policies are enforced here.")
-    }
-}
-
-enum ParameterReplicaRequest: AdminRequestEnum {
-    case detach(name: String, account: String)
-
-    static var jsonWrapperKey: String? { "parameterReplica" }
-    var timeoutSeconds: Int { 60 }
-
-    var auditFields: AuditFields? {
-        switch self {
-        case .detach(let name, let account):
-            AuditFields(.write, ReplicasAuditAction.detachParameter, ["name": name, "account": account])
-        }
-    }
-
-    func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
-        guard let handler else { throw CommandFailure.notServingYet }
-        switch self {
-        case .detach(let name, let account): try await handler.detachParameter(named: name, account: account)
-        }
-        return AdminHandler.Response()
     }
 }

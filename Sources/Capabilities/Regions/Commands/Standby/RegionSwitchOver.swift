@@ -32,8 +32,14 @@ struct RegionSwitchOver: AsyncParsableCommand {
     func run() async throws {
         let target = region.trimmed
         guard !dryRun || !abort else { throw CommandFailure("give either --dry-run or --abort") }
-        var status = try send(
-            abort ? .abort(target: target, id: nil) : dryRun ? .plan(target: target) : .begin(target: target))
+        var status =
+            if abort {
+                try node.send(AbortSwitchOverRequest(target: target, id: nil))
+            } else if dryRun {
+                try node.send(PlanSwitchOverRequest(target: target))
+            } else {
+                try node.send(BeginSwitchOverRequest(target: target))
+            }
         if !dryRun { status = try waitForCompletion(of: status) }
         if node.format == .json {
             FileHandles.print(JSONText.line(status))
@@ -64,7 +70,7 @@ struct RegionSwitchOver: AsyncParsableCommand {
                 try fail(status, because: "it has waited \(Self.stallTimeoutSeconds) seconds for \(awaited)")
             }
             do {
-                status = try send(.advance(target: status.region, id: id))
+                status = try node.send(AdvanceSwitchOverRequest(target: status.region, id: id))
             } catch {
                 FileHandles.printToStandardError("The switch-over may be unfinished. Run the command again.")
                 throw error
@@ -85,14 +91,10 @@ struct RegionSwitchOver: AsyncParsableCommand {
                 "the switch-over is unfinished: \(reason). It is not aborted, since region \(status.region) "
                     + "may have taken over if this region was restored; if it has not, add --abort")
         }
-        var aborted = try send(.abort(target: status.region, id: status.id))
+        var aborted = try node.send(AbortSwitchOverRequest(target: status.region, id: status.id))
         aborted.problem = reason
         aborted.failingRotations = status.failingRotations
         if node.format == .json { FileHandles.print(JSONText.line(aborted)) }
         throw CommandFailure("the switch-over is aborted, and this region takes writes: \(reason)")
-    }
-
-    private func send(_ request: SwitchOverRequest) throws -> SwitchOverStatus {
-        try JSONText.value(SwitchOverStatus.self, from: try node.sendRequest(request))
     }
 }

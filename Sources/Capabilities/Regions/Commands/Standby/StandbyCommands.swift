@@ -47,11 +47,9 @@ struct StandbyCommands: AsyncParsableCommand {
         @OptionGroup var rule: RuleOptions
 
         func run() async throws {
-            try node.sendAndPrint(
-                standby: .add(
-                    region: rule.region.trimmed, account: rule.account?.trimmed, prefixes: try rule.rulePrefixes()))
-            guard node.format == .text else { return }
-            FileHandles.print("Clients must trust both regions. \(try node.caFileAdvice())\n")
+            let request = AddStandbyRulesRequest(
+                region: rule.region.trimmed, account: rule.account?.trimmed, prefixes: try rule.rulePrefixes())
+            try node.sendAndPrint(request) { $0.text + "Clients must trust both regions. \(try node.caFileAdvice())\n" }
         }
     }
 
@@ -62,7 +60,7 @@ struct StandbyCommands: AsyncParsableCommand {
 
         @OptionGroup var node: LocalNodeOptions
 
-        func run() async throws { try node.sendAndPrint(standby: .list) }
+        func run() async throws { try node.sendAndPrint(ListStandbyRulesRequest(), text: \.text) }
     }
 
     struct Remove: AsyncParsableCommand {
@@ -80,11 +78,13 @@ struct StandbyCommands: AsyncParsableCommand {
 
         func run() async throws {
             let region = rule.region.trimmed
-            let list = try node.sendAndPrint(
-                standby: .remove(region: region, account: rule.account?.trimmed, prefixes: try rule.rulePrefixes()))
-            guard list?.rules.contains(where: { $0.primary == region || $0.standby == region }) == false else { return }
-            FileHandles.print(
-                "This region and \(region) no longer answer each other's calls. \(try node.caFileAdvice())\n")
+            let request = RemoveStandbyRulesRequest(
+                region: region, account: rule.account?.trimmed, prefixes: try rule.rulePrefixes())
+            try node.sendAndPrint(request) { list in
+                if list.rules.contains(where: { $0.primary == region || $0.standby == region }) { return list.text }
+                return list.text
+                    + "This region and \(region) no longer answer each other's calls. \(try node.caFileAdvice())\n"
+            }
         }
     }
 }
@@ -92,18 +92,5 @@ struct StandbyCommands: AsyncParsableCommand {
 extension LocalNodeOptions {
     func caFileAdvice() throws -> String {
         "Hand out the CA file again: \(try DataDirectory(flag: dataDir).commandLine("cluster authority")) >ca.pem"
-    }
-
-    /// - Returns: The rules after the request; nil if the output is JSON.
-    @discardableResult
-    fileprivate func sendAndPrint(standby request: StandbyRequest) throws -> StandbyList? {
-        let answer = try sendRequest(request)
-        guard format != .json else {
-            FileHandles.print(answer)
-            return nil
-        }
-        let list = try JSONText.value(StandbyList.self, from: answer)
-        FileHandles.print(list.text)
-        return list
     }
 }

@@ -1,56 +1,6 @@
-internal import AuditRecords
-internal import CommandLine
-internal import Operator
-internal import RegionLinks
 internal import Replicas
 internal import Standby
 internal import State
-
-/// The requests that `conclave region switch-over` sends to a running node. The response body of each is a
-/// ``SwitchOverStatus``.
-enum SwitchOverRequest: AdminRequestEnum {
-    case plan(target: String)
-    /// Starts a switch-over, or finds the one that is under way.
-    case begin(target: String)
-    /// Takes the steps that are possible, and returns after a change of phase or about a second.
-    case advance(target: String, id: String)
-    /// With an ID, aborts only that switch-over.
-    case abort(target: String, id: String?)
-
-    static var jsonWrapperKey: String? { "switchOver" }
-
-    var timeoutSeconds: Int { 60 }
-
-    var auditFields: AuditFields? {
-        switch self {
-        case .plan(let target): AuditFields(.read, ReplicasAuditAction.switchOverRegion, ["to": target])
-        case .begin(let target): AuditFields(.write, ReplicasAuditAction.switchOverRegion, ["to": target])
-        case .abort(let target, _): AuditFields(.write, ReplicasAuditAction.abortSwitchOver, ["to": target])
-        case .advance: nil
-        }
-    }
-
-    func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
-        guard let handler else { throw CommandFailure.notServingYet }
-        var status =
-            switch self {
-            case .plan(let target): try await handler.planSwitchOver(to: target)
-            case .begin(let target): try await handler.beginSwitchOver(to: target)
-            case .advance(let target, let id): try await handler.advanceSwitchOver(to: target, id: id)
-            case .abort(let target, let id): try await handler.abortSwitchOver(to: target, id: id)
-            }
-        switch self {
-        case .plan(let target), .begin(let target):
-            guard status.state != .completed else { break }
-            let store = handler.localCluster.store
-            status.accessWarnings = try await handler.localCluster.runtime.runBlocking {
-                try store.standbyKeys.policyWarnings(for: target)
-            }
-        case .advance, .abort: break
-        }
-        return AdminHandler.Response(json: status)
-    }
-}
 
 /// The plan, progress or result of a switch-over.
 struct SwitchOverStatus: Codable, Sendable {

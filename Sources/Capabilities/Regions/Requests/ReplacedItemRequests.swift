@@ -1,0 +1,32 @@
+internal import AuditRecords
+internal import Operator
+internal import Replicas
+
+/// Lists the secrets and parameters that another region has overwritten or deleted.
+struct ListReplacedItemsRequest: AdminRequest {
+    /// Nodes of release 0.9.0 ignore the prefix.
+    let prefix: String?
+    /// The ARN of an item to restore. Nodes before release 0.12.0 ignore it.
+    var warningsFor: String?
+
+    static let path = ["region", "_0", "replacedSecrets"]
+    static let impact = AdminImpact.harmless
+    var auditFields: AuditFields? { AuditFields(.read, ReplicasAuditAction.listReplacedSecrets) }
+
+    func answer(on node: NodeContext) async throws -> ReplacedSecrets {
+        let handler = try node.regionHandler()
+        var list = try await handler.replacedSecrets(namePrefix: prefix ?? "")
+        if let warningsFor { list.restoreWarnings = try await handler.restoreWarnings(for: warningsFor) }
+        return list
+    }
+}
+
+struct RestoreReplacedItemRequest: AdminRequest {
+    let arn: String
+
+    static let path = ["region", "_0", "restoreReplaced"]
+    static let impact = AdminImpact.harmless
+    var auditFields: AuditFields? { AuditFields(.write, ReplicasAuditAction.restoreReplacedSecret, ["secret": arn]) }
+
+    func answer(on node: NodeContext) async throws { try await node.regionHandler().restoreReplaced(arn) }
+}
