@@ -11,7 +11,7 @@ internal import Telemetry
 
 /// Takes a cluster on from an older state: after a restore, a revert, a salvage or the loss of a majority. `RecoveryFacts`
 /// makes the decisions. The rows belong to the modules whose work they hold back.
-package struct RecoveryCapability<Main: Program>: SimpleCapability {
+package struct RecoveryCapability<Main: Program>: SimpleCapability, RecoveryEvidenceSource {
     package static var stateDescription: StateDescription { .none }
     package static var services: [Service] { [] }
     package static var auditActions: [any DocumentedAuditAction] { [] }
@@ -19,10 +19,10 @@ package struct RecoveryCapability<Main: Program>: SimpleCapability {
     package static var limits: [LimitSection] { [] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [OperatorResume.self] }
-    package static var adminRoutes: [AdminRoute<Self>] {
+    package static var adminRequests: [any AdminRequest.Type] {
         [
-            AdminRoute(ResumeRequest.self) { try await $1.answer(on: $0.node, with: $0.backup(), $0.check()) },
-            AdminRoute(RotationRequest.self) { try await $1.answer(on: $0.node) },
+            ResumeRequest.self, ResumeRotationsRequest.self, LoginCheckProgressRequest.self,
+            ListLoginProblemsRequest.self,
         ]
     }
 
@@ -40,9 +40,9 @@ package struct RecoveryCapability<Main: Program>: SimpleCapability {
         pendingTask = Task { await PendingRecovery(directory: node.directory).store(on: node) }
     }
 
-    private func backup() throws -> BackupWitness { try node.capability(BackupsCapability<Main>.self).witness }
+    func backup() throws -> BackupWitness { try node.capability(BackupsCapability<Main>.self).witness }
 
-    private func check() throws -> RecoveryCheck {
+    func check() throws -> RecoveryCheck {
         guard let check = runningCheck.value.withLock({ $0 }) else { throw CommandFailure.notServingYet }
         return check
     }
@@ -64,4 +64,10 @@ package struct RecoveryCapability<Main: Program>: SimpleCapability {
     package func addMetrics(to page: inout MetricsPage) {}
     package func findings() async throws -> [Finding] { try runningCheck.value.withLock { $0 }?.findings() ?? [] }
     package func close() async { pendingTask.cancel() }
+}
+
+/// Lets a request find the ``RecoveryCapability`` without naming its program.
+protocol RecoveryEvidenceSource {
+    func backup() throws -> BackupWitness
+    func check() throws -> RecoveryCheck
 }

@@ -105,6 +105,6 @@ struct OperatorResume: AsyncParsableCommand {
         let request = ResumeRequest(
             takesNewer: !keepRestored, plan: plan, acceptsLoss: confirmation.acceptsLoss,
             confirmsClockJump: !once && (plan == nil || confirmation.acceptsLoss), showsRecoveries: !once)
-        return try JSONText.value(ResumePlan.self, from: try node.sendRequest(request))
+        return try node.send(request)
     }
 }

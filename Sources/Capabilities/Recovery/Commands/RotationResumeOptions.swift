@@ -20,11 +20,9 @@ struct RotationResumeOptions: ParsableArguments {
 
     /// Resumes rotations, and waits for the login checks. Prints the results if the format is text.
     func resume(on node: LocalNodeOptions) async throws -> RotationResumeReport {
-        // A node of release 0.9.0 answers without a body.
-        let json = try node.sendRequest(
-            RotationRequest.resumeRotations(
+        let resumed = try node.sendIgnoringUnreadableAnswer(
+            ResumeRotationsRequest(
                 withoutStandby: withoutStandby ? true : nil, useOwnFunctions: useOwnFunctions ? true : nil))
-        let resumed = try? JSONText.value(RotationRequest.ResumeResponse.self, from: json)
         var output = RotationResumeReport()
         if let resumed, resumed.deletedAt != nil {
             output.overdue = resumed.overdue
@@ -46,7 +44,7 @@ struct RotationResumeOptions: ParsableArguments {
         }
         if let count = resumed?.loginCheckCount, count > 0 {
             if !noWait { try await waitForChecks(total: count, on: node) }
-            let problems = try query([LoginChecks.Problem].self, .loginProblems, on: node)
+            let problems = try node.send(ListLoginProblemsRequest())
             output.loginProblems = problems
             if node.format == .text { FileHandles.print(Self.loginText(problems, total: count)) }
         }
@@ -60,12 +58,6 @@ struct RotationResumeOptions: ParsableArguments {
         if strict, !messages.isEmpty { throw ExitCode.failure }
     }
 
-    private func query<Value: Decodable>(_ type: Value.Type, _ request: RotationRequest, on node: LocalNodeOptions)
-        throws -> Value
-    {
-        try JSONText.value(type, from: try node.sendRequest(request))
-    }
-
     /// Returns when no check is pending, or when no runner has worked on one for ``idleTimeout``.
     private func waitForChecks(total: Int, on node: LocalNodeOptions) async throws {
         let line = ProgressLine("Checking logins")
@@ -73,7 +65,7 @@ struct RotationResumeOptions: ParsableArguments {
         var fewestPending = Int.max
         var lastActivity = ContinuousClock.now
         while .now - lastActivity < Self.idleTimeout {
-            let progress = try query(LoginChecks.Progress.self, .loginCheckProgress, on: node)
+            let progress = try node.send(LoginCheckProgressRequest())
             guard progress.pendingCount > 0 else { return }
             if progress.isRunning || progress.pendingCount < fewestPending { lastActivity = .now }
             fewestPending = min(fewestPending, progress.pendingCount)

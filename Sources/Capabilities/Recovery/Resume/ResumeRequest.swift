@@ -4,9 +4,8 @@ internal import CommandLine
 internal import Operator
 internal import Replicas
 
-/// The request of `conclave operator resume` for the succession, regions and backups. The response body is a
-/// ``ResumePlan``.
-struct ResumeRequest: AdminRequestEnum {
+/// The request of `conclave operator resume` for the succession, regions and backups.
+struct ResumeRequest: AdminRequest {
     var takesNewer: Bool
     /// The ID of the plan that the operator has confirmed; nil for a dry run.
     var plan: String?
@@ -17,7 +16,8 @@ struct ResumeRequest: AdminRequestEnum {
     /// Nil from a release whose plan shows neither former members nor a backup that is given up.
     var showsRecoveries: Bool?
 
-    static var jsonWrapperKey: String? { "resume" }
+    static let path = ["resume", "_0"]
+    static let impact = AdminImpact.needsConsent
     /// Allows for large regions. The node itself gives up on one that makes no progress.
     var timeoutSeconds: Int { 3_600 }
 
@@ -27,9 +27,9 @@ struct ResumeRequest: AdminRequestEnum {
             ["plan": plan, "keepRestored": takesNewer ? nil : "true"])
     }
 
-    func answer(on node: NodeContext, with backup: BackupWitness, _ check: RecoveryCheck) async throws
-        -> AdminHandler.Response
-    {
+    func answer(on node: NodeContext) async throws -> ResumePlan {
+        let source = try node.capability((any RecoveryEvidenceSource).self)
+        let (backup, check) = (try source.backup(), try source.check())
         let regions = try RegionResumer(on: node)
         let recovery = try await RecoveryResumer(regions.localCluster, check: check)
         var result = try await regions.resumePlan(takingNewer: takesNewer)
@@ -57,6 +57,6 @@ struct ResumeRequest: AdminRequestEnum {
             try await backup.resumeSchedule()
             try await regions.waitForTakeoverChecks(after: result)
         }
-        return AdminHandler.Response(json: result)
+        return result
     }
 }
