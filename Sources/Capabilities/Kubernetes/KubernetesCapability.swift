@@ -27,15 +27,15 @@ package struct KubernetesCapability: Capability, IssuerUser {
     package static var limits: [LimitSection] { [] }
     package static var commands: [any ParsableCommand.Type] { [KubernetesCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRoutes: [AdminRoute<Self>] {
+    package static var adminRequests: [any AdminRequest.Type] {
         [
-            AdminRoute(PodsRequest.self) { try await $1.answer(on: $0.node, $0.keyFetcher) },
-            AdminRoute(DrainRequest.self) { await $1.answer(on: $0.node) },
+            ShowTrustedPodsRequest.self, TrustPodsRequest.self, TrustPodsByFetchedKeysRequest.self,
+            DistrustPodsRequest.self, DrainConnectionsRequest.self,
         ]
     }
 
     private let node: NodeContext
-    private let keyFetcher: IssuerKeyFetcher
+    let keyFetcher: IssuerKeyFetcher
     private let releaseReconciler: ReleaseReconciler?
     private let podReconciler: Task<Void, Never>?
     private let podFailures: ReconcileFailures

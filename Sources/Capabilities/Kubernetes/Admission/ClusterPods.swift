@@ -2,7 +2,6 @@ internal import Access
 package import ArgumentParser
 internal import CommandLine
 internal import Crypto
-internal import FoundationEssentials
 internal import Keyring
 internal import Operator
 
@@ -21,25 +20,7 @@ package struct ClusterPods: AsyncParsableCommand {
             discussion: "Example:\n  conclave cluster pods show --data-dir /var/lib/conclave")
         @OptionGroup var node: LocalNodeOptions
 
-        func run() async throws {
-            let answer = try node.sendRequest(PodsRequest.show)
-            if node.format == .json { return FileHandles.print(answer) }
-            let decoder = JSONDecoder()
-            decoder.keyDecodingStrategy = .convertFromSnakeCase
-            let pods = try decoder.decode(TrustedPods.self, from: answer.withUnsafeBytes { Data($0) })
-            guard let issuer = pods.issuer, let account = pods.serviceAccount, let audience = pods.audience else {
-                return FileHandles.print("No pod may join by its token.\n")
-            }
-            FileHandles.print(
-                """
-                Pods join by tokens of
-                  service account  \(account)
-                  audience         \(audience)
-                  issuer           \(issuer)
-                  signed by        \(pods.keys?.joined(separator: ", ") ?? "the keys that 'conclave operator provider list' shows")
-
-                """)
-        }
+        func run() async throws { try node.sendAndPrint(ShowTrustedPodsRequest(), text: \.text) }
     }
 
     struct Trust: AsyncParsableCommand {
@@ -77,12 +58,11 @@ package struct ClusterPods: AsyncParsableCommand {
             let subject: String
             if let keySet {
                 let trust = try PodTrust(matching: token, of: file, verifiedWith: keySet)
-                _ = try node.sendRequest(PodsRequest.trust(trust))
+                try node.send(TrustPodsRequest(trust: trust))
                 subject = trust.subject
             } else {
-                let answer = try node.sendRequest(
-                    PodsRequest.trustByFetchedKeys(issuer: token.issuer, token: text, file: file))
-                subject = try JSONText.value(TrustedPods.self, from: answer).serviceAccount ?? ""
+                let request = TrustPodsByFetchedKeysRequest(issuer: token.issuer, token: text, file: file)
+                subject = try node.send(request).serviceAccount ?? ""
             }
             node.printSuccess("Pods of \(subject) can join.")
         }
@@ -96,8 +76,22 @@ package struct ClusterPods: AsyncParsableCommand {
         @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
-            _ = try node.sendRequest(PodsRequest.distrust)
+            try node.send(DistrustPodsRequest())
             node.printSuccess("No pod can join by its token any more.")
         }
+    }
+}
+
+extension TrustedPods {
+    fileprivate var text: String {
+        guard let issuer, let serviceAccount, let audience else { return "No pod may join by its token.\n" }
+        return """
+            Pods join by tokens of
+              service account  \(serviceAccount)
+              audience         \(audience)
+              issuer           \(issuer)
+              signed by        \(keys?.joined(separator: ", ") ?? "the keys that 'conclave operator provider list' shows")
+
+            """
     }
 }

@@ -40,8 +40,8 @@ struct LeaveCommand: AsyncParsableCommand {
     /// Ends the node's client connections, and tells the leader once there are none. That must precede the removal,
     /// since a removed node cannot finish its open requests.
     private func drain(_ ordinal: Int, generation: Int, _ kubernetes: KubernetesClient) async throws {
-        let response = try AdminClient(directory: DataDirectory(flag: nil)).sendRequest(DrainRequest.drainConnections)
-        guard try JSONText.value(DrainRequest.Report.self, from: response).connectionCount == 0 else { return }
+        let report = try AdminClient(directory: DataDirectory(flag: nil)).send(DrainConnectionsRequest())
+        guard report.connectionCount == 0 else { return }
         let record = try await kubernetes.releaseRecord()
         guard !record.hasReportedDrained(ordinal, generation: generation) else { return }
         try await kubernetes.updateRecord(record.reportingDrained(ordinal, generation: generation))
