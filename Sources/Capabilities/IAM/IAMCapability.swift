@@ -15,22 +15,23 @@ package struct IAMCapability: SimpleCapability {
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [AccountCommands.self] }
 
-    package static var adminRoutes: [AdminRoute<Self>] {
+    package static var adminRequests: [any AdminRequest.Type] {
         [
-            AdminRoute(AccountRequest.self) { try await $0.handler.answer($1) },
-            AdminRoute(ProviderRequest.self) { try await $0.handler.answer($1) },
+            ListAccountsRequest.self, CreateAccountRequest.self, SetAccountDisabledRequest.self,
+            CreateRootKeyRequest.self, DisableRootKeyRequest.self, SetProviderKeysRequest.self,
+            RemoveProviderKeysRequest.self,
         ]
     }
 
-    private let handler: AccountsHandler
+    private let node: NodeContext
 
-    package init(on node: NodeContext) { handler = AccountsHandler(node: node) }
+    package init(on node: NodeContext) { self.node = node }
 
     package func makeComponents() -> [any Component] { [] }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }
     package func addMetrics(to page: inout MetricsPage) {}
     package func findings() async throws -> [Finding] {
-        try await runBlocking { try OpenRoles.findings(in: handler.node.store) }
+        try await runBlocking { try OpenRoles.findings(in: node.store) }
     }
     package func close() async {}
 }

@@ -1,6 +1,5 @@
 internal import ArgumentParser
 internal import CommandLine
-internal import Crypto
 internal import Operator
 
 /// `conclave operator account ...`: manages the accounts of a running cluster through a node on this machine.
@@ -20,8 +19,7 @@ struct AccountCommands: AsyncParsableCommand {
         var name: String?
 
         func run() async throws {
-            try NewAccessKeyOutput(try node.sendRequest(AccountRequest.create(number: id, alias: name))).show(
-                node.format)
+            try NewAccessKeyOutput(try node.send(CreateAccountRequest(number: id, alias: name))).show(node.format)
         }
     }
 
@@ -32,12 +30,7 @@ struct AccountCommands: AsyncParsableCommand {
         @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
-            let answer = try node.sendRequest(AccountRequest.list)
-            if node.format == .json {
-                FileHandles.print(answer)
-            } else {
-                FileHandles.print(try AccountList(answer).text)
-            }
+            try node.sendAndPrint(ListAccountsRequest(), text: \.text)
         }
     }
 
@@ -51,7 +44,7 @@ struct AccountCommands: AsyncParsableCommand {
         var id: String
 
         func run() async throws {
-            _ = try node.sendRequest(AccountRequest.setDisabled(true, account: id))
+            try node.send(SetAccountDisabledRequest(isDisabled: true, account: id))
             node.printSuccess(
                 "The account \(id) is disabled: its keys are refused on every node. 'conclave operator account enable \(id)' opens it again."
             )
@@ -67,7 +60,7 @@ struct AccountCommands: AsyncParsableCommand {
         var id: String
 
         func run() async throws {
-            _ = try node.sendRequest(AccountRequest.setDisabled(false, account: id))
+            try node.send(SetAccountDisabledRequest(isDisabled: false, account: id))
             node.printSuccess("The account \(id) is open.")
         }
     }
@@ -90,22 +83,17 @@ struct AccountCommands: AsyncParsableCommand {
 
         func run() async throws {
             guard let oldKey else {
-                return try NewAccessKeyOutput(try node.sendRequest(AccountRequest.createRootKey(account: id))).show(
-                    node.format)
+                return try NewAccessKeyOutput(try node.send(CreateRootKeyRequest(account: id))).show(node.format)
             }
-            _ = try node.sendRequest(AccountRequest.disableRootKey(oldKey, account: id))
+            try node.send(DisableRootKeyRequest(keyID: oldKey, account: id))
             node.printSuccess("The root key \(oldKey) is deactivated.")
         }
     }
 }
 
-/// The body of the answer to ``AccountRequest/list``.
+/// The answer to ``ListAccountsRequest``.
 struct AccountList: Codable, Sendable {
     let accounts: [AccountOverview]
-
-    init(accounts: [AccountOverview]) { self.accounts = accounts }
-
-    init(_ json: SecretBytes) throws { self = try JSONText.value(Self.self, from: json) }
 
     var text: String {
         TextTable.text(

@@ -36,20 +36,21 @@ package struct ProviderKeysCommand: AsyncParsableCommand {
     }
 
     package func run() async throws {
+        if remove { return try node.sendAndPrint(RemoveProviderKeysRequest(provider: provider), text: \.text) }
         let keySet = try file.map { try JSONWebKeySet.read($0).json }
-        let answer = try node.sendRequest(
-            remove ? ProviderRequest.removeProviderKeys(of: provider) : .providerKeys(of: provider, keySet: keySet))
-        if node.format == .json { return FileHandles.print(answer) }
-        let providerKeys = try JSONText.value(ProviderKeys.self, from: answer)
-        if providerKeys.keysFetched == true {
-            return FileHandles.print(
+        try node.sendAndPrint(SetProviderKeysRequest(provider: provider, keySet: keySet), text: \.text)
+    }
+}
+
+extension ProviderKeys {
+    fileprivate var text: String {
+        if keysFetched == true {
+            return
                 "The provider has no registered keys. This region fetches its keys: see 'conclave operator provider list'.\n"
-            )
         }
-        FileHandles.print(
-            providerKeys.keys.isEmpty
-                ? "The provider has no keys, so none of its tokens are accepted.\n"
-                : "The provider's tokens are accepted if one of these keys has signed them:\n"
-                    + providerKeys.keys.map { "  \($0)\n" }.joined())
+        return keys.isEmpty
+            ? "The provider has no keys, so none of its tokens are accepted.\n"
+            : "The provider's tokens are accepted if one of these keys has signed them:\n"
+                + keys.map { "  \($0)\n" }.joined()
     }
 }
