@@ -89,7 +89,8 @@ struct VisibleChanges: Sendable {
         // The sort is stable, so the changes of one log entry keep their order.
         for (kind, change) in found.sorted(by: { $0.change.index < $1.change.index }) {
             guard change.index <= visible.position else { break }
-            if let readable = try change.filterReadable(by: permissions, call) {
+            if try call.items.includes(change: change), let readable = try change.filterReadable(by: permissions, call)
+            {
                 visible.entries.append((kind, readable))
             }
             if visible.count >= changesMax { visible.position = change.index }

@@ -98,7 +98,12 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
             let demand = "Give at least one entry in \(usages.map(\.members).joined(separator: ", or in "))."
             throw APIError(.invalidParameter, ([demand] + usages.compactMap(\.hint)).joined(separator: " "))
         }
-        return WatchSet(try input.kinds.map { kind throws(APIError) in try kind.resources(for: call) })
+        return WatchSet(
+            try input.kinds.map { kind throws(APIError) in
+                let resources = try kind.resources(for: call)
+                try call.items.requireWatch(of: resources, kind)
+                return resources
+            })
     }
 }
 

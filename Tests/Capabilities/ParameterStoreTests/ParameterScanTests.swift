@@ -1,5 +1,6 @@
 import Testing
 
+@testable import API
 @testable import LMDB
 @testable import ParameterStore
 @testable import State
@@ -21,14 +22,14 @@ struct ParameterScanTests {
         var openedCount: Int = 0
         var cursor: String? = nil
         repeat {
-            var scan = ParameterScan(of: StoreFixture.account, after: cursor, budget: effortMax, in: fixture.store)
-            let page = try fixture.store.environment.read { txn in
-                try scan.page(of: range, limit: 2, in: txn) { record in
-                    openedCount += 1
-                    return isWanted(record.id.name) ? record.id.name.path : nil
-                }
+            var scan = try ParameterScan(
+                of: .metadata, in: range, account: StoreFixture.account, budget: effortMax, through: .unrestricted,
+                fixture.store)
+            let page = try scan.page(after: cursor, limit: 2) { record, _ in
+                openedCount += 1
+                return isWanted(record.id.name) ? record.id.name.path : nil
             }
-            names.append(page.items)
+            names.append(page.matches.map(\.item))
             cursor = page.cursor
         } while cursor != nil
         return (names, openedCount)

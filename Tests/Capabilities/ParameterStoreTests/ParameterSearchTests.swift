@@ -1,5 +1,6 @@
 import Testing
 
+@testable import API
 @testable import ParameterStore
 @testable import State
 @testable import StateSupport
@@ -21,7 +22,7 @@ struct ParameterSearchTests {
         query.limit = 3
         var cursor: [UInt8]? = nil
         repeat {
-            var search = NameScan(query, in: ParameterNameIndex(), from: cursor ?? [])
+            var search = NameScan(query, in: ParameterNameIndex(), from: cursor ?? [], through: .unrestricted)
             while !search.isDone {
                 try search.step(
                     within: Set(reach.map { Array($0.utf8) }), of: fixture.store,

@@ -107,7 +107,7 @@ package struct AuditClient: ClusterTrails {
                 let page = try store.parameters.list(
                     of: account, startingWith: parameterPrefix,
                     after: after.map { String(decoding: $0, as: UTF8.self) },
-                    limit: Self.parametersPerPage)
+                    limit: Self.parametersPerPage, through: .unrestricted)
                 let next = page.cursor.map { SecretListCursor(account: account.rawValue, after: Array($0.utf8)) }
                 return (page.items.map { SecretSummary($0, in: store) }, next ?? nextAccount)
             }
@@ -115,7 +115,7 @@ package struct AuditClient: ClusterTrails {
             query.includesScheduled = true
             query.limit = Self.secretsPerPage
             query.cursor = after.flatMap(ListCursor.init)
-            let page = try store.secrets.list(query)
+            let page = try store.secrets.list(query, through: .unrestricted)
             let next = page.next.map { SecretListCursor(account: account.rawValue, after: $0.bytes) }
             return (page.records.map { SecretSummary($0, in: store) }, next ?? nextAccount)
         }

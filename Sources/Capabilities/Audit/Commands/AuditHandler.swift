@@ -1,3 +1,4 @@
+internal import API
 internal import AuditTrail
 internal import CommandLine
 internal import Crypto
@@ -33,7 +34,9 @@ struct AuditHandler: ClusterTrails {
                 try await runBlocking {
                     try JSONEncoder().encode(
                         try store.accounts().flatMap {
-                            try store.parameters.list(of: $0, startingWith: prefix, after: nil, limit: .max).items
+                            try store.parameters.list(
+                                of: $0, startingWith: prefix, after: nil, limit: .max, through: .unrestricted
+                            ).items
                         }.map { SecretSummary($0, in: store) })
                 }
             case .ask(let node, let question, let takesCopies):
@@ -100,7 +103,7 @@ struct AuditHandler: ClusterTrails {
             var query = ListQuery(account: account)
             query.includesScheduled = true
             repeat {
-                let page = try store.secrets.list(query)
+                let page = try store.secrets.list(query, through: .unrestricted)
                 secrets += page.records.map { record in
                     SecretSummary(
                         arn: store.secrets.arn(of: record).description, account: account.description,

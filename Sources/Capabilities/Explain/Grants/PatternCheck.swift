@@ -1,3 +1,4 @@
+internal import API
 package import AWSClient
 internal import CommandLine
 package import Identities
@@ -37,7 +38,7 @@ package struct PatternCheck {
         func page<Index: NameIndex>(of index: Index, from cursor: [UInt8]?) throws -> Page<[UInt8]> {
             var query = NameQuery(account: account, prefix: pattern.prefix, text: "")
             query.limit = 100
-            var scan = NameScan(query, in: index, from: cursor ?? [])
+            var scan = NameScan(query, in: index, from: cursor ?? [], through: .unrestricted)
             while !scan.isDone { try scan.step(within: [[]], of: store, where: nil) }
             return (scan.records.map(Index.name), scan.nextCursor)
         }

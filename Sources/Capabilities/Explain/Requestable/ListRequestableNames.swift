@@ -73,7 +73,7 @@ enum ListRequestableNames: RequestOperation {
         }
         var query = NameQuery(account: call.account, prefix: prefix, text: input.text)
         query.limit = input.limit
-        return try call.search(NameScan(query, in: index, from: cursor ?? [])) {
+        return try call.search(NameScan(query, in: index, from: cursor ?? [], through: call.items), of: nil) {
             scan, permissions throws(APIError) -> (count: Int, output: ClosureOutput)? in
             let visibility = try NameVisibility<Index>(call, permissions, request: request)
             if let visibility {

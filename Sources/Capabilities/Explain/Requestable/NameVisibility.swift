@@ -39,8 +39,6 @@ struct NameVisibility<Index: RequestableIndex> {
     }
 
     func isVisible(_ record: Index.Record, _ txn: borrowing ReadTransaction) throws -> Bool {
-        let key = ResourceKey(account: call.account, name: Index.name(of: record))
-        guard try call.reaches(ItemSelector(Index.kind, key)) else { return false }
         let (resource, arn) = try Index.resource(of: record, call, txn)
         let check = try AccessCheck(call, permissions, on: resource) { _ in nil }
         guard let requested else { return try !check.isAllowed(Index.readAction) && isDisclosed(resource) }

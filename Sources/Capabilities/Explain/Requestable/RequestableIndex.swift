@@ -9,7 +9,6 @@ internal import State
 protocol RequestableIndex: NameIndex {
     /// What a pattern has before the name.
     static var scheme: String { get }
-    static var kind: ItemSelector.Kind { get }
     /// AWS's action that lists all names.
     static var listAction: Action { get }
     static var searchAction: Action { get }
@@ -26,7 +25,6 @@ protocol RequestableIndex: NameIndex {
 
 extension SecretNameIndex: RequestableIndex {
     static let scheme = ""
-    static let kind = ItemSelector.Kind.secret
     static let listAction = Action("secretsmanager:ListSecrets")
     static let searchAction = Action("conclave:SearchSecrets")
     static let describeAction = Action("secretsmanager:DescribeSecret")
@@ -36,7 +34,6 @@ extension SecretNameIndex: RequestableIndex {
 
 extension ParameterNameIndex: RequestableIndex {
     static let scheme = "ssm:"
-    static let kind = ItemSelector.Kind.parameter
     static let listAction = Action("ssm:DescribeParameters")
     static let searchAction = Action("conclave:SearchParameters")
     static let describeAction = readAction

@@ -40,39 +40,26 @@ enum GetParametersByPath: ReadOperation {
         guard let path = ParameterPath(input.path) else { throw .malformedPath }
         let reader = ParameterReader(call, permissions)
         try reader.authorizeListing(of: input.path, isRecursive: input.isRecursive)
-        let folder = ResourceKey(account: call.account, name: path.prefix)
-        try call.requireNotTakenOver([ItemSelector(.parameter, folder, match: input.isRecursive ? .prefix : .name)])
+        var scan = try ParameterScan(
+            of: .values, in: input.isRecursive ? .startingWith([path.prefix]) : .oneLevel(path), account: call.account,
+            budget: scanBudget, through: call.items, call.store)
         // AWS accepts filters on tags here, and ignores them.
         let filters = try ParameterFilters(
             input.filters.filter { ParameterFilters.Key(named: $0.key) != .tag }, keys: [.type, .keyID, .label])
         let scope = [path.prefix, String(input.isRecursive)] + input.filters.flatMap(\.tokenScope)
-        var scan = ParameterScan(
-            of: call.account, after: try call.cursor(in: input.token, scope), budget: scanBudget, in: call.store)
-        let (matches, cursor) = try reader.query { txn in
-            try scan.page(
-                of: input.isRecursive ? .startingWith([path.prefix]) : .oneLevel(path), limit: input.limit, in: txn
-            ) {
-                record -> (record: ParameterRecord, version: ParameterVersion, primaryRegion: String?)? in
-                guard path.contains(record.id.name, isRecursive: input.isRecursive),
-                    let number = filters.version(in: record),
-                    let version = try call.store.parameters.version(number, of: record, in: txn),
-                    filters.matchesAll(version, of: record),
-                    try call.reaches(ItemSelector(.parameter, record.id.resource)),
-                    try !reader.isExcluded(
-                        record.id, reader.attributes(of: record, in: txn), from: input.path,
-                        isRecursive: input.isRecursive)
-                else { return nil }
-                return (record, version, try reader.primaryRegion(of: record, decrypts: input.decrypts, in: txn))
-            }
-        }
-        try call.requireNotTakenOver(matches.map { ItemSelector(.parameter, $0.record.id.resource) })
-        // An empty answer for a path outside the rule would say that the other region has nothing there.
-        if matches.isEmpty, input.token?.isEmpty != false {
-            try call.requireReachable(ItemSelector(.parameter, folder, match: .prefix))
+        let (matches, cursor) = try scan.page(after: call.cursor(in: input.token, scope), limit: input.limit) {
+            record, txn -> (record: ParameterRecord, version: ParameterVersion, primaryRegion: String?)? in
+            guard path.contains(record.id.name, isRecursive: input.isRecursive),
+                let number = filters.version(in: record),
+                let version = try call.store.parameters.version(number, of: record, in: txn),
+                filters.matchesAll(version, of: record),
+                try !reader.isExcluded(
+                    record.id, reader.attributes(of: record, in: txn), from: input.path, isRecursive: input.isRecursive)
+            else { return nil }
+            return (record, version, try reader.primaryRegion(of: record, decrypts: input.decrypts, in: txn))
         }
         var outputs: [ParameterOutput] = []
-        for (record, version, primaryRegion) in matches {
-            let id = record.id
+        for (id, (record, version, primaryRegion)) in matches {
             let arn = id.arn(in: call.services.scope)
             let value = try reader.readValue(
                 version, of: record, arn: arn, primaryRegion: primaryRegion, decrypts: input.decrypts)
@@ -114,20 +101,6 @@ enum DescribeParameters: Operation {
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
-    /// An empty answer for names outside the rules would say that the other region has nothing there.
-    private static func requireRule(touching range: ParameterScan.Range, _ call: Call) throws(APIError) {
-        let prefixes: [String] =
-            switch range {
-            case .names(let names): names.map(\.path)
-            case .startingWith(let prefixes): prefixes
-            case .oneLevel(let path): [path.prefix]
-            }
-        for prefix in prefixes where prefix != "/" {
-            let key = ResourceKey(account: call.account, name: prefix)
-            try call.requireReachable(ItemSelector(.parameter, key, match: .prefix), unless: { false })
-        }
-    }
-
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         guard input.filters.isEmpty || input.legacyFilters.isEmpty else {
             throw .invalid("You can use either Filters or ParameterFilters in a single request.")
@@ -135,28 +108,25 @@ enum DescribeParameters: Operation {
         let filterInputs = input.filters + input.legacyFilters
         let filters = try ParameterFilters(filterInputs, keys: [.path, .name, .type, .keyID, .tier, .dataType, .tag])
         let scope = filterInputs.flatMap(\.tokenScope)
-        let account = call.account
         let startCursor = try call.cursor(in: input.token, scope)
         // Parameters cannot be shared between accounts, so the list of shared ones is empty.
         let range = input.listsSharedParameters ? .names([]) : filters.range
-        return try call.readOffloaded { store in
-            var scan = ParameterScan(
-                of: account, after: startCursor, budget: scanBudget / filters.costFactor, in: store)
-            return try store.environment.read { txn in
-                try scan.page(of: range, limit: input.limit, in: txn) {
-                    try filters.matchesAll($0.currentVersion, of: $0)
-                        && call.reaches(ItemSelector(.parameter, $0.id.resource)) ? $0 : nil
+        return try call.waitUntilVisible().flatMap { _ throws(APIError) in
+            try call.offload {
+                var scan = try ParameterScan(
+                    of: .metadata, in: range, account: call.account, budget: scanBudget / filters.costFactor,
+                    through: call.items, call.store)
+                return try scan.page(after: startCursor, limit: input.limit) { record, _ in
+                    filters.matchesAll(record.currentVersion, of: record) ? record.currentVersion : nil
                 }
             }
-        }.map { page throws(APIError) in
-            let (records, cursor) = page
-            if call.failover != nil, records.isEmpty, startCursor == nil { try requireRule(touching: range, call) }
-            return ClosureOutput { json in
+        }.map { matches, cursor in
+            ClosureOutput { json in
                 json.member("NextToken", ifPresent: call.pageToken(for: cursor, scope))
-                json.array("Parameters", records) { json, record in
+                json.array("Parameters", matches) { json, match in
                     json.object {
-                        $0.member("ARN", record.id.arn(in: call.services.scope))
-                        $0.metadataMembers(describing: record.currentVersion, of: record.id.name)
+                        $0.member("ARN", match.id.arn(in: call.services.scope))
+                        $0.metadataMembers(describing: match.item, of: match.id.name)
                     }
                 }
             }

@@ -27,12 +27,8 @@ struct ParameterReader {
     /// No policy can deny an account root access to its own parameters.
     private var isRoot: Bool { call.principal.isSignedWithRootKey }
 
-    /// Runs a query on one snapshot of the state. An `APIError` that `body` throws is passed through unchanged.
     func query<Value>(_ body: (borrowing ReadTransaction) throws -> Value) throws(APIError) -> Value {
-        try call.store.runQuery { store in
-            do { return Result<Value, APIError>.success(try store.environment.read(body)) } catch let error as APIError
-            { return .failure(error) }
-        }.get()
+        try call.store.readSnapshot(body)
     }
 
     /// Runs a query on one parameter after authorizing `action` on it. `body` gets nil if the parameter does not exist.
@@ -40,11 +36,10 @@ struct ParameterReader {
         _ id: ParameterID, _ arn: String, for action: Action,
         _ body: (ParameterRecord?, borrowing ReadTransaction) throws -> Value
     ) throws(APIError) -> Value {
-        let takeoverRefusal = try call.takeoverRefusal([ItemSelector(.parameter, id.resource)])
+        let checkItem = try call.items.prepareCheck(of: ItemSelector(.parameter, id.resource))
         return try query { txn in
             let record = try authorizedRecord(id, arn, for: action, in: txn)
-            if let takeoverRefusal { throw takeoverRefusal }
-            try call.requireReachable(ItemSelector(.parameter, id.resource))
+            try checkItem?()
             return try body(record, txn)
         }
     }
@@ -192,5 +187,15 @@ extension ResourceName {
         } else {
             self.init(arn: arn)
         }
+    }
+}
+
+extension StateStore {
+    /// Runs a query on one snapshot of the state. An `APIError` that `body` throws is passed through unchanged.
+    func readSnapshot<Value>(_ body: (borrowing ReadTransaction) throws -> Value) throws(APIError) -> Value {
+        try runQuery { store in
+            do { return Result<Value, APIError>.success(try store.environment.read(body)) } catch let error as APIError
+            { return .failure(error) }
+        }.get()
     }
 }

@@ -59,17 +59,12 @@ enum SearchParameters: Operation {
         var query = NameQuery(parametersOf: call.account, prefix: input.prefix, text: input.text)
         query.folderGrouping = input.groupsByFolder ? .countedFolders : .none
         query.limit = input.limit
-        let scan = NameScan(query, in: ParameterNameIndex(), from: Array((cursor ?? "").utf8))
-        let isFirstPage = cursor == nil
+        let scan = NameScan(query, in: ParameterNameIndex(), from: Array((cursor ?? "").utf8), through: call.items)
         return try call.whenCurrent().flatMap { call throws(APIError) in
-            try search(scan, call)
+            try search(scan, of: "/" + input.prefix.trimmingPrefix("/"), call)
         }.map { result throws(APIError) in
             let (page, entries) = result
             let count = page.records.count + page.folders.count
-            if count == 0, isFirstPage {
-                let prefix = ResourceKey(account: call.account, name: "/" + input.prefix.trimmingPrefix("/"))
-                try call.requireReachable(ItemSelector(.parameter, prefix, match: .prefix))
-            }
             if count > 0 { call.state.audit?.add { $0.add(.detail, resultCountDetailPrefix + "\(count)") } }
             return ClosureOutput { json in
                 json.array("Folders", page.folders) { json, folder in
@@ -86,10 +81,10 @@ enum SearchParameters: Operation {
     }
 
     /// Completes the scan with the parameters that the caller may see, and builds their entries.
-    private static func search(_ scan: NameScan<ParameterNameIndex>, _ call: Call) throws(APIError)
+    private static func search(_ scan: NameScan<ParameterNameIndex>, of folder: String, _ call: Call) throws(APIError)
         -> Reply<(NameScan<ParameterNameIndex>, [ClosureOutput])>
     {
-        try call.search(scan) { scan, permissions throws(APIError) in
+        try call.search(scan, of: folder) { scan, permissions throws(APIError) in
             let reader = ParameterReader(call, permissions)
             let check = try AccessCheck(call, permissions, on: .any) { _ in nil }
             // A caller that is explicitly denied listing parameters must not be able to list them this way either.
@@ -99,12 +94,10 @@ enum SearchParameters: Operation {
             let canDescribe = try check.isAllowed(.describeParameters)
             let allowedPrefixes = canDescribe ? [[]] : permissions.readableParameterPrefixes
             func isVisible(_ record: ParameterRecord, _ txn: borrowing ReadTransaction) throws -> Bool {
-                guard try call.reaches(ItemSelector(.parameter, record.id.resource)) else { return false }
-                return try canDescribe || reader.canRead(record.id, reader.attributes(of: record, in: txn))
+                try reader.canRead(record.id, reader.attributes(of: record, in: txn))
             }
             try call.store.runQuery {
-                try scan.step(
-                    within: allowedPrefixes, of: $0, where: canDescribe && call.failover == nil ? nil : isVisible)
+                try scan.step(within: allowedPrefixes, of: $0, where: canDescribe ? nil : isVisible)
             }
             guard scan.isDone else { return nil }
             let entries = try scan.records.map { record throws(APIError) in

@@ -16,6 +16,7 @@ package struct ChangedParameter: WatchableChange {
     }
 
     package static var removalsTable: TableDescription { .parameterRemovals }
+    package static var itemKind: ItemSelector.Kind { .parameter }
 
     package let index: UInt64
     package let changedAt: Timestamp
@@ -25,12 +26,11 @@ package struct ChangedParameter: WatchableChange {
     let state: State?
 
     package var resource: ResourceKey { id.resource }
+    package var primaryRegion: String? { attributes.primaryRegion }
 
     /// A caller may read the change if GetParameter, GetParameters or GetParametersByPath would return the parameter.
     package func filterReadable(by permissions: CallerPermissions, _ call: Call) throws(APIError) -> ChangedParameter? {
-        guard try call.reachesChange(of: ItemSelector(.parameter, resource), primaryRegion: attributes.primaryRegion)
-        else { return nil }
-        return try ParameterReader(call, permissions).canRead(id, attributes) ? self : nil
+        try ParameterReader(call, permissions).canRead(id, attributes) ? self : nil
     }
 
     package func addAuditFields(to fields: inout AuditFields, in scope: ARNScope) {

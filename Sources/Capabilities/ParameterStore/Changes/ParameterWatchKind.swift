@@ -1,5 +1,5 @@
 internal import LMDB
-internal import State
+package import State
 package import API
 
 /// The members of a watch request that select parameters.
@@ -18,6 +18,7 @@ package struct ParameterWatchKind: WatchKind {
     }
 
     package var itemIDs: [String] { names }
+    package var namePrefixes: [String] { paths.compactMap { ParameterPath($0)?.prefix }.filter { $0 != "/" } }
     package var isEmpty: Bool { names.isEmpty && paths.isEmpty }
 
     package func resources(for call: Call) throws(APIError) -> any WatchableResources {
@@ -34,37 +35,23 @@ package struct ParameterWatchKind: WatchKind {
                 .invalidParameter,
                 "ParameterPaths takes paths such as /prod/app, or / for all parameters. Watch secrets by Prefixes.")
         }
-        let watched = WatchedParameters(ids, paths: validPaths, in: call.account)
-        try call.requireNotTakenOver(watched.filter.selectors(of: .parameter))
-        if call.failover != nil {
-            let reader = ParameterReader(call, try call.services.authorizer.permissions(of: call))
-            for id in ids where try reader.canRead(id, ParameterAccessAttributes()) {
-                try call.requireReachable(ItemSelector(.parameter, id.resource))
-            }
-            for path in validPaths where path.prefix != "/" {
-                let folder = ResourceKey(account: call.account, name: path.prefix)
-                try call.requireReachable(ItemSelector(.parameter, folder, match: .prefix)) { () throws(APIError) in
-                    try Self.hasReadableParameter(under: path, reader)
-                }
-            }
-        }
-        return watched
+        return WatchedParameters(ids, paths: validPaths, in: call.account)
     }
 
-    /// Examines only the first parameters, since it runs on the event loop.
-    private static func hasReadableParameter(under path: ParameterPath, _ reader: ParameterReader) throws(APIError)
-        -> Bool
-    {
-        let call = reader.call
-        var scan = ParameterScan(of: call.account, after: nil, budget: 1_000, in: call.store)
-        let (matches, _) = try reader.query { txn in
-            try scan.page(of: .startingWith([path.prefix]), limit: 1, in: txn) { record -> ParameterID? in
-                guard try call.reaches(ItemSelector(.parameter, record.id.resource)),
-                    try reader.canRead(record.id, reader.attributes(of: record, in: txn))
-                else { return nil }
-                return record.id
-            }
-        }
-        return !matches.isEmpty
+    package func readableNames(for call: Call) throws(APIError) -> [ResourceKey] {
+        let reader = ParameterReader(call, try call.services.authorizer.permissions(of: call))
+        return try names.compactMap { ParameterID(watched: $0, call) }.map { id throws(APIError) in
+            try reader.canRead(id, ParameterAccessAttributes()) ? id.resource : nil
+        }.compactMap(\.self)
+    }
+
+    package func hasReadableItem(under prefix: String, _ call: Call) throws(APIError) -> Bool {
+        let reader = ParameterReader(call, try call.services.authorizer.permissions(of: call))
+        var scan = try ParameterScan(
+            of: .metadata, in: .startingWith([prefix]), account: call.account, budget: 1_000, through: call.items,
+            call.store)
+        return try !scan.page(after: nil, limit: 1) { record, txn in
+            try reader.canRead(record.id, reader.attributes(of: record, in: txn)) ? record.id : nil
+        }.matches.isEmpty
     }
 }

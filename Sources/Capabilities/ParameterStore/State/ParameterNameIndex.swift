@@ -5,6 +5,7 @@ package import State
 
 /// The table of parameters, which is keyed by name.
 package struct ParameterNameIndex: NameIndex {
+    package static let itemKind = ItemSelector.Kind.parameter
     package static let table = TableDescription.parameters
     package static let truncatedNameByteCount = ParameterID.truncatedNameByteCount
     package static let folderBytesMax = Int.max

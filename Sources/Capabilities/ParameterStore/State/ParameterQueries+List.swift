@@ -1,3 +1,4 @@
+package import API
 internal import LMDB
 package import State
 
@@ -14,17 +15,19 @@ extension ParameterQueries {
     /// Returns one page of an account's parameters in name order, and a cursor unless it is the last.
     ///
     /// - Parameter prefix: The start of their paths, with the leading slash.
-    package func list(of account: AccountID, startingWith prefix: String, after cursor: String?, limit: Int) throws
+    package func list(
+        of account: AccountID, startingWith prefix: String, after cursor: String?, limit: Int, through items: ItemGate
+    ) throws
         -> (items: [ListedParameter], cursor: String?)
     {
-        var scan = ParameterScan(of: account, after: cursor, budget: .max, in: store)
-        return try store.environment.read { txn in
-            try scan.page(of: .startingWith([prefix]), limit: limit, in: txn) { record -> ListedParameter? in
-                guard record.id.name.path.hasPrefix(prefix) else { return nil }
-                return ListedParameter(
-                    id: record.id, valueCreatedAt: record.currentVersion.createdAt,
-                    labels: Dictionary(grouping: record.labels, by: \.version).mapValues { $0.map(\.name) })
-            }
+        var scan = try ParameterScan(
+            of: .metadata, in: .startingWith([prefix]), account: account, budget: .max, through: items, store)
+        let page = try scan.page(after: cursor, limit: limit) { record, _ -> ListedParameter? in
+            guard record.id.name.path.hasPrefix(prefix) else { return nil }
+            return ListedParameter(
+                id: record.id, valueCreatedAt: record.currentVersion.createdAt,
+                labels: Dictionary(grouping: record.labels, by: \.version).mapValues { $0.map(\.name) })
         }
+        return (page.matches.map(\.item), page.cursor)
     }
 }

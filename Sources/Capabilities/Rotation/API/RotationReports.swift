@@ -51,8 +51,9 @@ enum ListRotations: Operation {
         var query = ListQuery(account: call.account)
         query.order = .name
         query.limit = StateLimits.secretsPerPageMax
-        return try call.list(query, token: input.nextToken, call.pageScope([])) { $0.rotation?.settings != nil }.flatMap
-        { page throws(APIError) in
+        return try call.list(query, of: .metadata, token: input.nextToken, call.pageScope([])) {
+            $0.rotation?.settings != nil
+        }.flatMap { page throws(APIError) in
             try call.read { store in
                 let statuses = try page.records.map {
                     try RotationStatus(of: $0, hasDetails: false, gate: gate, at: call.now, in: store)
@@ -75,9 +76,8 @@ enum ListRotations: Operation {
         let account = call.account
         let now = call.now
         let (arns, hasMore) = try store.rotations.secretsWithProblems(
-            of: account, at: now, limit: StateLimits.secretsPerPageMax)
-        let reachedARNs = try arns.filter { try call.reaches(ItemSelector(.secret, $0.secretKey.resource)) }
-        let statuses = try reachedARNs.compactMap { arn in
+            of: account, at: now, limit: StateLimits.secretsPerPageMax, through: call.items)
+        let statuses = try arns.compactMap { arn in
             try store.secrets.record(
                 at: SecretAddress(key: SecretKey(account: account, name: arn.name), suffix: arn.suffix)
             )

@@ -88,8 +88,8 @@ struct ReadableSecrets {
     private func search(_ query: NameQuery) async throws -> (names: [String], hasMore: Bool) {
         var query = query
         query.limit = Self.valuesMax
-        let scan = NameScan(query, in: SecretNameIndex(includesScheduled: false), from: [])
-        let page = try await perform { try $0.searchSecrets(scan) }
+        let scan = NameScan(query, in: SecretNameIndex(includesScheduled: false), from: [], through: call.items)
+        let page = try await perform { try $0.searchSecrets(scan, of: nil) }
         return (page.records.map(\.name.rawValue), page.nextCursor != nil)
     }
 }

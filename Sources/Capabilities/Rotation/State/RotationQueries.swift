@@ -1,3 +1,4 @@
+internal import API
 import ByteCodec
 package import LMDB
 package import Secrets
@@ -65,10 +66,10 @@ package struct RotationQueries: Sendable {
     ///
     /// - Returns: The secrets, and whether any were left out. A secret is left out if it exceeds `limit`, or if its
     ///   rotation has neither an alarm nor an invocation from which to resolve the ARN.
-    func secretsWithProblems(of account: AccountID, at now: Timestamp, limit: Int) throws -> (
+    func secretsWithProblems(of account: AccountID, at now: Timestamp, limit: Int, through items: ItemGate) throws -> (
         secrets: [SecretARN], hasMore: Bool
     ) {
-        try store.withIndex(RotationGroup.self) { index, txn in
+        let (secrets, hasMore) = try store.withIndex(RotationGroup.self) { index, txn in
             let stuckCutoff = now.adding(milliseconds: -StateLimits.invocationWaitMilliseconds)
             let groups = [
                 (index.entries[RotationGroup(kind: .lockedOut, account: account)] ?? [])[...],
@@ -84,6 +85,7 @@ package struct RotationQueries: Sendable {
             }
             return (secrets, secrets.count < rows.count)
         }
+        return (try secrets.filter { try items.includes(ItemSelector(.secret, $0.secretKey.resource)) }, hasMore)
     }
 
     package func rotation(of secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable) throws

@@ -1,3 +1,4 @@
+internal import API
 internal import LMDB
 package import Secrets
 package import State
@@ -53,7 +54,7 @@ extension RotationQueries {
         for account in accounts {
             var query = ListQuery(account: account)
             repeat {
-                let page = try store.secrets.list(query) {
+                let page = try store.secrets.list(query, through: .unrestricted) {
                     $0.rotation?.settings?.isEnabled == true && $0.primaryRegion == nil
                 }
                 try store.environment.read { txn in

@@ -1,3 +1,4 @@
+internal import API
 internal import Secrets
 internal import State
 internal import Synchronization
@@ -16,7 +17,9 @@ final class SecretNameScanner: Sendable {
         var query = ListQuery(account: account)
         query.includesScheduled = true
         while !missing.isEmpty {
-            let page = try store.secrets.list(query) { [missing] in missing.contains($0.number) }
+            let page = try store.secrets.list(query, through: .unrestricted) { [missing] in
+                missing.contains($0.number)
+            }
             for record in page.records {
                 missing.remove(record.number)
                 scannedARNs.withLock { $0[record.number] = store.secrets.arn(of: record) }

@@ -41,14 +41,16 @@ extension AccountView {
 
     /// Returns a page of the account's secrets. The search runs off the event loop, since a hundred records can hold
     /// megabytes of tags.
-    func list(_ query: ListQuery, where isIncluded: @escaping @Sendable (SecretRecord) throws -> Bool)
+    func list(
+        _ query: ListQuery, through items: ItemGate, where isIncluded: @escaping @Sendable (SecretRecord) throws -> Bool
+    )
         throws(StateFailure)
         -> Reply<ListPage>
     {
         let cluster = replicatedState
         let eventLoop = eventLoop
         let search: @Sendable (StateStore) throws -> ListPage = { store in
-            try store.secrets.list(query, where: isIncluded)
+            try store.secrets.list(query, through: items, where: isIncluded)
         }
         return try read(nil) { _ in () }.flatMap { (_: Void) throws(StateFailure) -> Reply<ListPage> in
             .later(eventLoop.makeFutureWithTask { try cluster.query(search) })

@@ -11,7 +11,7 @@ package struct SecretPage: Sendable {
 
 extension Call {
     package func list(
-        _ query: ListQuery, token: String?, _ scope: PageTokens.Scope,
+        _ query: ListQuery, of content: ItemGate.ListContent, token: String?, _ scope: PageTokens.Scope,
         where isIncluded: @escaping @Sendable (SecretRecord) -> Bool
     ) throws(APIError) -> Reply<SecretPage> {
         var query = query
@@ -23,10 +23,12 @@ extension Call {
         }
         let prefix = ResourceKey(account: account, name: query.namePrefix)
         return try withAPIErrors { () throws(StateFailure) in
-            try state.list(query) { try isIncluded($0) && reaches(ItemSelector(.secret, $0.key.resource)) }
+            try state.list(query, through: items, where: isIncluded)
         }.map { page throws(APIError) in
-            if page.records.isEmpty, page.next == nil, token == nil, !prefix.name.isEmpty {
-                try requireReachable(ItemSelector(.secret, prefix, match: .prefix))
+            if page.records.isEmpty, page.next == nil, token == nil {
+                if !prefix.name.isEmpty { try items.checkEmptyPage(of: .secret, under: prefix.name) }
+                // The standby may have created matching secrets since it took over.
+                if content == .values { try items.requireCurrent([ItemSelector(.secret, prefix, match: .prefix)]) }
             }
             return SecretPage(
                 records: page.records,

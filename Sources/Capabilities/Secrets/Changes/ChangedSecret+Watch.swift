@@ -7,10 +7,11 @@ internal import Policies
 package import State
 
 extension ChangedSecret: WatchableChange {
+    package static var itemKind: ItemSelector.Kind { .secret }
+    package var primaryRegion: String? { accessAttributes.primaryRegion }
+
     package func filterReadable(by permissions: CallerPermissions, _ call: Call) throws(APIError) -> ChangedSecret? {
-        guard try call.reachesChange(of: ItemSelector(.secret, resource), primaryRegion: accessAttributes.primaryRegion)
-        else { return nil }
-        return try call.filterReadable(self, by: permissions)
+        try call.filterReadable(self, by: permissions)
     }
 
     package func addAuditFields(to fields: inout AuditFields, in _: ARNScope) { fields.add(secret: arn) }

@@ -1,6 +1,6 @@
 package import API
 internal import Policies
-internal import State
+package import State
 
 /// The members of a watch request that select secrets.
 package struct SecretWatchKind: WatchKind {
@@ -21,6 +21,7 @@ package struct SecretWatchKind: WatchKind {
     }
 
     package var itemIDs: [String] { ids }
+    package var namePrefixes: [String] { prefixes.filter { !$0.isEmpty } }
     package var isEmpty: Bool { ids.isEmpty && prefixes.isEmpty }
 
     package func resources(for call: Call) throws(APIError) -> any WatchableResources {
@@ -31,33 +32,29 @@ package struct SecretWatchKind: WatchKind {
                     .invalidParameter,
                     "SecretIds has an ARN of another region. Watch that secret there, or watch its replica by name.")
             }
-            if call.failover != nil,
-                try call.services.authorizer.check(.secret(.missing(address), id: id), call).isAllowed(.getSecretValue)
-            {
-                try call.requireReachable(ItemSelector(.secret, address.key.resource))
-            }
             return address
         }
-        let watched = WatchedSecrets(addresses, prefixes: prefixes, in: call.account)
-        try call.requireNotTakenOver(watched.filter.selectors(of: .secret))
-        for prefix in prefixes where call.failover != nil && !prefix.isEmpty {
-            let folder = ResourceKey(account: call.account, name: prefix)
-            try call.requireReachable(ItemSelector(.secret, folder, match: .prefix)) { () throws(APIError) in
-                try Self.hasReadableSecret(under: prefix, call)
-            }
-        }
-        return watched
+        return WatchedSecrets(addresses, prefixes: prefixes, in: call.account)
     }
 
-    /// Examines only the first secrets, since it runs on the event loop.
-    private static func hasReadableSecret(under prefix: String, _ call: Call) throws(APIError) -> Bool {
+    package func readableNames(for call: Call) throws(APIError) -> [ResourceKey] {
+        var names: [ResourceKey] = []
+        for id in ids {
+            guard let address = try call.target(id).address else { continue }
+            let check = try call.services.authorizer.check(.secret(.missing(address), id: id), call)
+            if try check.isAllowed(.getSecretValue) { names.append(address.key.resource) }
+        }
+        return names
+    }
+
+    package func hasReadableItem(under prefix: String, _ call: Call) throws(APIError) -> Bool {
         var query = ListQuery(account: call.account)
         query.order = .name
         query.namePrefix = prefix
         query.includesScheduled = true
         query.examinedMax = 100
-        let page = try call.store.runQuery { [query] in try $0.secrets.list(query) }
-        for record in page.records where try call.reaches(ItemSelector(.secret, record.key.resource)) {
+        let page = try call.store.runQuery { [query] in try $0.secrets.list(query, through: call.items) }
+        for record in page.records {
             let name = record.key.resource.name
             let check = try call.services.authorizer.check(.secret(try call.target(name), id: name), call)
             for action in [.getSecretValue, Action("secretsmanager:DescribeSecret")] where try check.isAllowed(action) {

@@ -2,20 +2,21 @@ package import API
 internal import Access
 package import LMDB
 internal import Policies
-package import State
+internal import State
 
 extension Call {
     /// Completes the scan with the secrets that the caller may describe.
-    package func searchSecrets(_ scan: NameScan<SecretNameIndex>) throws(APIError) -> Reply<NameScan<SecretNameIndex>> {
+    package func searchSecrets(_ scan: NameScan<SecretNameIndex>, of folder: String?) throws(APIError) -> Reply<
+        NameScan<SecretNameIndex>
+    > {
         let action = Action("secretsmanager:DescribeSecret")
-        return try search(scan) { scan, permissions throws(APIError) in
+        return try search(scan, of: folder) { scan, permissions throws(APIError) in
             let allowedPrefixes =
                 permissions.caller.kind == .root ? [[]] : permissions.policies.allowedResourcePrefixes(of: action)
             try store.runQuery { store in
                 try scan.step(within: allowedPrefixes, of: store) { record, txn in
                     let resource = try SecretNameIndex.resource(of: record, self, txn).resource
                     return try AccessCheck(self, permissions, on: resource) { _ in nil }.isAllowed(action)
-                        && reaches(ItemSelector(.secret, record.key.resource))
                 }
             }
             return scan.isDone ? scan : nil

@@ -4,6 +4,7 @@ package import State
 
 /// The part of the listing table that orders secrets by name.
 package struct SecretNameIndex: NameIndex {
+    package static let itemKind = ItemSelector.Kind.secret
     package static let table = TableDescription.listing
     package static let truncatedNameByteCount = StateKeys.hashedNamePrefixByteCount
     /// A folder must fit in the unhashed part of every key, because only then are the keys of its secrets contiguous.

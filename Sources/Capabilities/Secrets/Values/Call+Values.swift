@@ -63,14 +63,13 @@ extension Call {
                 return error
             }
         }
-        let takeoverRefusal = try takeoverRefusal([ItemSelector(.secret, address.key.resource)])
+        let checkItem = try items.prepareCheck(of: ItemSelector(.secret, address.key.resource))
         let lookup = try withAPIErrors { () throws(StateFailure) in
             try services.state.query { store in
                 try store.secrets.withValue(at: address, selector, isForOwner: isOwner, authorize: denial) {
                     stored, value in
                     Result { () throws(APIError) in
-                        if let takeoverRefusal { throw takeoverRefusal }
-                        try requireReachable(ItemSelector(.secret, address.key.resource))
+                        try checkItem?()
                         return try decryptAndRecord(stored) { try decrypt(stored, value, $0) }
                     }
                 }
@@ -80,8 +79,7 @@ extension Call {
         case .found(let output): return try output.get()
         case .denied(let error): throw error
         case .failed(let failure):
-            if let takeoverRefusal { throw takeoverRefusal }
-            try requireReachable(ItemSelector(.secret, address.key.resource))
+            try checkItem?()
             throw APIError(failure)
         }
     }

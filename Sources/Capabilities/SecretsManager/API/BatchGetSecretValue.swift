@@ -153,14 +153,8 @@ enum BatchGetSecretValue: Operation {
         var query = ListQuery(account: call.account)
         query.limit = limit
         let scope = call.pageScope(filters.flatMap(\.tokenParameters))
-        let filterSet = try FilterSet(filters)
-        return try call.list(query, filterSet, token: input.nextToken, scope).map { page throws(APIError) in
-            // The standby may have created matching secrets since it took over.
-            if page.records.isEmpty, page.nextToken == nil, input.nextToken == nil {
-                let prefix = ResourceKey(account: call.account, name: filterSet.namePrefix)
-                try call.requireNotTakenOver([ItemSelector(.secret, prefix, match: .prefix)])
-            }
-            return (page.records.map { call.inSignedRegion(call.arn(of: $0).description) }, page.nextToken)
+        return try call.list(query, FilterSet(filters), of: .values, token: input.nextToken, scope).map { page in
+            (page.records.map { call.inSignedRegion(call.arn(of: $0).description) }, page.nextToken)
         }
     }
 

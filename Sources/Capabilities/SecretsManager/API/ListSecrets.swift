@@ -91,7 +91,7 @@ enum ListSecrets: Operation {
         query.limit = Int(input.maxResults)
         let filters = try FilterSet(input.filters)
         return try call.withAccessDates().flatMap { [query] call throws(APIError) in
-            try call.list(query, filters, token: input.nextToken, call.pageScope(input.tokenParameters))
+            try call.list(query, filters, of: .metadata, token: input.nextToken, call.pageScope(input.tokenParameters))
         }.flatMap { page throws(APIError) in
             let listing = Listing(
                 secrets: page.records.map { SecretDescription($0, call, versionsMember: "SecretVersionsToStages") },

@@ -6,12 +6,15 @@ internal import State
 
 /// Pagination for ListSecrets and BatchGetSecretValue.
 extension Call {
-    func list(_ query: ListQuery, _ filters: FilterSet, token: String?, _ scope: PageTokens.Scope) throws(APIError)
+    func list(
+        _ query: ListQuery, _ filters: FilterSet, of content: ItemGate.ListContent, token: String?,
+        _ scope: PageTokens.Scope
+    ) throws(APIError)
         -> Reply<SecretPage>
     {
         var query = query
         query.namePrefix = filters.namePrefix
-        return try list(query, token: token, scope) { [region = services.scope.region] record in
+        return try list(query, of: content, token: token, scope) { [region = services.scope.region] record in
             filters.matches(
                 name: record.name.rawValue, description: record.description, tags: record.tags ?? [],
                 primaryRegion: record.replication?.visiblePrimaryRegion(in: region))

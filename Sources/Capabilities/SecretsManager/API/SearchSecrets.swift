@@ -82,21 +82,16 @@ package enum SearchSecrets: Operation {
             try tokens.cursor(in: token, scope, now: call.now)
         }
         let index = SecretNameIndex(includesScheduled: input.includesPlannedDeletion)
-        let scan = NameScan(query, in: index, from: cursor ?? [])
+        let scan = NameScan(query, in: index, from: cursor ?? [], through: call.items)
+        let folder = input.prefix.isEmpty && input.text.hasSuffix("/") ? input.text : input.prefix
         return try call.whenCurrent().flatMap { call throws(APIError) in
             try requireNoDeny(call)
             return call.withAccessDates()
         }.flatMap { call throws(APIError) in
-            try call.searchSecrets(scan)
+            // Clients also send a prefix of parameters here, which no secret can have.
+            try call.searchSecrets(scan, of: SecretName(folder)?.rawValue)
         }.flatMap { page throws(APIError) in
             let count = page.records.count + page.folders.count
-            let isFolderSearch = input.prefix.isEmpty && input.text.hasSuffix("/") && page.nextCursor == nil
-            let folder = isFolderSearch ? input.text : input.prefix
-            // Clients also send a prefix of parameters here, which no secret can have.
-            if count == 0, cursor == nil, SecretName(folder) != nil {
-                let prefix = ResourceKey(account: call.account, name: folder)
-                try call.requireReachable(ItemSelector(.secret, prefix, match: .prefix))
-            }
             if count > 0 { call.state.audit?.add { $0.add(.detail, foundDetailPrefix + "\(count)") } }
             let nextToken = page.nextCursor.map { tokens.token(cursor: $0, scope, now: call.now) }
             return try call.offload(extraByteCount: page.byteCount) {

@@ -104,18 +104,10 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
     /// Runs the operation of an authorized call, unless another cluster has replaced its data, or it is a failover
     /// call that does not reach its items.
     private func runBody(_ call: Call) throws(APIError) -> Reply<Value> {
-        if call.mayBeRefusedAsOutdated {
-            try call.requireClusterNotSuperseded()
-            if case .capability(let resource) = call.resource { try call.requireNotTakenOver(resource.items(call)) }
-        }
-        guard call.failover != nil, case .capability(let resource) = call.resource else { return try body(call) }
-        var checks = Reply.now(())
-        for item in resource.items(call) {
-            checks = try checks.flatMap { _ throws(APIError) in
-                try call.waitUntilVisible(item.key).map { _ throws(APIError) in try call.requireReachable(item) }
-            }
-        }
-        return try checks.flatMap { _ throws(APIError) in try body(call) }
+        guard call.items.mayRefuse else { return try body(call) }
+        try call.requireClusterNotSuperseded()
+        guard case .capability(let resource) = call.resource else { return try body(call) }
+        return try call.items.require(resource.items(call)).flatMap { _ throws(APIError) in try body(call) }
     }
 
     /// Returns the operation's result if its authorization still holds; otherwise retries the call.

@@ -1,8 +1,8 @@
 internal import AuditRecords
 internal import Encodings
-package import State
+internal import State
 
-/// Starts failover calls, and limits what they reach (regions.md R31 and R32). A local call passes every check here.
+/// Starts failover calls (regions.md R31).
 extension Call {
     /// Makes this a failover call, because it is signed for `name`.
     mutating func beginFailover(signedFor name: String) throws(APIError) {
@@ -36,52 +36,6 @@ extension Call {
     package func inSignedRegion(_ arn: String) -> String {
         guard let failover, failover.isSignedForRegion else { return arn }
         return ARN(arn)?.inRegion(failover.region.name) ?? arn
-    }
-
-    /// Refuses a failover call for a name that it does not reach. Authorize the call first, since the refusal can
-    /// reveal that an item exists.
-    package func requireReachable(_ item: @autoclosure () -> ItemSelector) throws(APIError) {
-        guard let failover else { return }
-        let item = item()
-        let coverage = try failover.coverage(of: item)
-        let isWrite = !endpoint.operation.isAuditedAsRead
-        if let refusal = failover.refusal(of: item, coverage, isWrite: isWrite) { throw refusal }
-        if case .replicated(let isReplica) = coverage, exchange?.isFromReplica != true {
-            exchange?.isFromReplica = isReplica
-        }
-    }
-
-    /// Refuses a failover call for a prefix that no rule touches, unless it has items that are replicated on request.
-    ///
-    /// - Parameter hasReadableItem: Counts only what the caller may read, so that the result reveals no names.
-    package func requireReachable(_ prefix: ItemSelector, unless hasReadableItem: () throws(APIError) -> Bool)
-        throws(APIError)
-    {
-        guard let failover, try failover.coverage(of: prefix) == .outsideRule, try !hasReadableItem() else { return }
-        if let refusal = failover.refusal(of: prefix, .outsideRule, isWrite: false) { throw refusal }
-    }
-
-    /// Whether a list shows this existing item.
-    package func reaches(_ item: @autoclosure () -> ItemSelector) throws(APIError) -> Bool {
-        guard let failover else { return true }
-        guard case .replicated = try failover.coverage(of: item()) else { return false }
-        return true
-    }
-
-    /// Whether a watch reports a change of this item, which may have been removed since.
-    ///
-    /// - Parameter primaryRegion: Where the item's primary was at the time of the change.
-    package func reachesChange(of item: @autoclosure () -> ItemSelector, primaryRegion: String?) throws(APIError)
-        -> Bool
-    {
-        guard let failover else { return true }
-        let item = item()
-        switch try failover.coverage(of: item) {
-        case .replicated, .missing(isCreatable: true): return true
-        case .missing(isCreatable: false), .unrelated, .outsideRule:
-            guard primaryRegion == failover.region.name else { return false }
-            return try failover.shares(item.key.account)
-        }
     }
 }
 

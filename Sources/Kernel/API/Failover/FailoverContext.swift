@@ -4,7 +4,7 @@ package import State
 /// What makes a call a failover call: it is signed for a ``FailoverRegion``, or names one of its ARNs (regions.md R31).
 ///
 /// Such a call runs as a local one, with local ARNs. It differs in three places: policies also judge its
-/// ``variants``, `Call.requireReachable` limits its items, and the ARNs of its response are rewritten.
+/// ``variants``, the ``ItemGate`` limits its items, and the ARNs of its response are rewritten.
 package final class FailoverContext: Sendable {
     /// A form of the request, other than the local one, that policies judge (regions.md R33).
     package struct Variant: Sendable {

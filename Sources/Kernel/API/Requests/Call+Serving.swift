@@ -1,4 +1,4 @@
-package import State
+internal import State
 
 /// Keeps clients away from data that another cluster has replaced (regions.md R4 and R15). The refusal is a 503, so
 /// that a client tries its next endpoint. A ``StaleRead`` is never refused.
@@ -14,25 +14,13 @@ extension Call {
         }
         throw .clusterSuperseded
     }
-
-    /// Refuses the call if a standby has taken over one of the items. Authorize the call first, since the answer can
-    /// reveal that an item exists.
-    package func requireNotTakenOver(_ items: @autoclosure () -> [ItemSelector]) throws(APIError) {
-        if let refusal = try takeoverRefusal(items()) { throw refusal }
-    }
-
-    /// For a read that authorizes in its transaction: it asks before that, and throws the refusal itself.
-    package func takeoverRefusal(_ items: @autoclosure () -> [ItemSelector]) throws(APIError) -> APIError? {
-        guard mayBeRefusedAsOutdated else { return nil }
-        return try store.runQuery { try $0.standby(thatTookOver: items()) }.map(APIError.takenOver)
-    }
 }
 
 extension APIError {
     static let clusterSuperseded = APIError(
         .serviceUnavailable, "This cluster is superseded, so its data may be outdated. Call its successor.")
 
-    fileprivate static func takenOver(by region: String) -> APIError {
+    static func takenOver(by region: String) -> APIError {
         APIError(
             .serviceUnavailable,
             "The standby \(region) has taken over this name from this region, so its data may be outdated. Call \(region), "

@@ -6,7 +6,7 @@ package import State
 /// One API request as an operation sees it. The caller is authenticated, or the input carries a token instead.
 ///
 /// Copy-on-write: each later step captures the call, and retaining one reference is cheaper than retaining a dozen.
-package struct Call: Sendable {
+@usableFromInline package struct Call: Sendable {
     private var storage: CallStorage
 
     /// - Parameter request: Signed by `principal`, unless that principal is anonymous.

@@ -56,8 +56,7 @@ package struct Service: Sendable {
         self.quotesWholeValues = quotesWholeValues
     }
 
-    /// Returns the service with its operations open to failover calls. One that reads a secret or parameter other than
-    /// its ``Call/resource``, or authorizes itself, must ask `Call.requireReachable` or `Call.reaches`.
+    /// Returns the service with its operations open to failover calls. ``ItemGate`` limits what they reach.
     package func servingFailover(except regional: [any Operation.Type] = []) -> Service {
         var service = self
         service.failoverOperations = Set(operations.map { $0.name }).subtracting(regional.map { $0.name })

@@ -15,6 +15,14 @@ package protocol WatchKind: InputStructure {
     var itemIDs: [String] { get }
     /// - Throws: InvalidParameterException if an entry cannot name a resource of this kind.
     func resources(for call: Call) throws(APIError) -> any WatchableResources
+
+    /// The watched prefixes, except the one that stands for all items.
+    var namePrefixes: [String] { get }
+    /// The watched names that the caller could read if they did not exist. A refusal of these reveals nothing.
+    func readableNames(for call: Call) throws(APIError) -> [ResourceKey]
+    /// Whether ``Call/items`` includes an item under the prefix that the caller may read. It examines only the first
+    /// items, since it runs on the event loop.
+    func hasReadableItem(under prefix: String, _ call: Call) throws(APIError) -> Bool
 }
 
 /// The resources of one kind that a watch call covers.
@@ -28,6 +36,10 @@ package protocol WatchableResources: WatchedResources where Change: WatchableCha
 
 /// A change that a watch call may report.
 package protocol WatchableChange: ChangedResource {
+    static var itemKind: ItemSelector.Kind { get }
+    /// Where a replica's primary was at the time of the change.
+    var primaryRegion: String? { get }
+
     /// Returns the part of the change that the caller may read, or could read before a deletion; nil if there is none.
     func filterReadable(by permissions: CallerPermissions, _ call: Call) throws(APIError) -> Self?
     /// Names the resource in the call's audit record.

@@ -1,11 +1,12 @@
 package import LMDB
 
-/// A table whose keys list the resources of one kind in name order, for a ``NameScan``.
+/// A table whose keys list the resources of one kind in name order, for a `NameScan`.
 ///
 /// A key is the account's prefix followed by the name. A long name is truncated and followed by its hash.
 package protocol NameIndex: Sendable {
     associatedtype Record: Sendable
 
+    static var itemKind: ItemSelector.Kind { get }
     static var table: TableDescription { get }
     /// How many leading bytes of a truncated name its key keeps.
     static var truncatedNameByteCount: Int { get }

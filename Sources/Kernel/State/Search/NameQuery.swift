@@ -32,12 +32,12 @@ package struct NameQuery: Sendable {
         self.text = text.utf8.map(Self.lowerCased)
     }
 
-    func matches(_ name: UnsafeRawBufferPointer) -> Bool {
+    package func matches(_ name: UnsafeRawBufferPointer) -> Bool {
         name.starts(with: prefix) && names?.contains(Array(name)) != false && textOccurs(in: name)
     }
 
     /// Returns the folder, with its trailing slash, that is listed in place of this name; nil if the name is listed.
-    func folder(of name: Slice<UnsafeRawBufferPointer>) -> [UInt8]? {
+    package func folder(of name: Slice<UnsafeRawBufferPointer>) -> [UInt8]? {
         guard folderGrouping != .none else { return nil }
         return name.dropFirst(prefix.count).firstIndex(of: UInt8(ascii: "/")).map { Array(name[...$0]) }
     }

@@ -2,6 +2,7 @@ import Keyring
 import SeededRandom
 import Testing
 
+@testable import API
 @testable import Secrets
 @testable import SecretsSupport
 
@@ -40,14 +41,14 @@ struct ListTests {
         for number in 0..<6 { _ = try fixture.create("s\(number)") }
         var query = ListQuery(account: StoreFixture.account)
         query.limit = 3
-        let first = try fixture.store.secrets.list(query)
+        let first = try fixture.store.secrets.list(query, through: .unrestricted)
         #expect(first.records.map(\.name.rawValue) == ["s0", "s1", "s2"])
         let next = try #require(first.next)
         query.cursor = next
-        let second = try fixture.store.secrets.list(query)
+        let second = try fixture.store.secrets.list(query, through: .unrestricted)
         #expect(second.records.map(\.name.rawValue) == ["s3", "s4", "s5"])
         #expect(second.next == nil)
-        #expect(try fixture.store.secrets.list(ListQuery(account: StoreFixture.otherAccount)).records.isEmpty)
+        #expect(try fixture.store.secrets.list(ListQuery(account: StoreFixture.otherAccount), through: .unrestricted).records.isEmpty)
     }
 
     @Test("a list goes on where it was although secrets come and go in between")
@@ -57,12 +58,12 @@ struct ListTests {
         var query = ListQuery(account: StoreFixture.account)
         query.order = .name
         query.limit = 2
-        let next = try #require(try fixture.store.secrets.list(query).next)
+        let next = try #require(try fixture.store.secrets.list(query, through: .unrestricted).next)
         query.cursor = next
         try fixture.apply(.deleteSecret(.of("s1"), .immediately))
         try fixture.apply(.deleteSecret(.of("s2"), .immediately))
         _ = try fixture.create("s25")
-        #expect(try fixture.store.secrets.list(query).records.map(\.name.rawValue) == ["s25", "s3"])
+        #expect(try fixture.store.secrets.list(query, through: .unrestricted).records.map(\.name.rawValue) == ["s25", "s3"])
     }
 
     @Test("a page opens a bounded number of records and says where to go on")
@@ -74,7 +75,7 @@ struct ListTests {
         query.order = .name
         var opened = 0
         let last = SecretName("s\(count - 1 + 10_000)")
-        let first = try fixture.store.secrets.list(query) { record in
+        let first = try fixture.store.secrets.list(query, through: .unrestricted) { record in
             opened += 1
             return record.name == last
         }
@@ -83,14 +84,14 @@ struct ListTests {
         let next = try #require(first.next)
         query.cursor = next
         opened = 0
-        let rest = try fixture.store.secrets.list(query) { _ in
+        let rest = try fixture.store.secrets.list(query, through: .unrestricted) { _ in
             opened += 1
             return true
         }
         #expect(rest.records.count == 10 && opened == 10 && rest.next == nil)
         query.cursor = nil
         opened = 0
-        _ = try fixture.store.secrets.list(query) { _ in
+        _ = try fixture.store.secrets.list(query, through: .unrestricted) { _ in
             opened += 1
             return true
         }
@@ -105,7 +106,7 @@ struct ListTests {
             if number < 15 { try fixture.apply(.deleteSecret(.of("s\(number)"), .afterWindow(days: 7))) }
         }
         var opened = 0
-        let page = try fixture.store.secrets.list(ListQuery(account: StoreFixture.account)) { _ in
+        let page = try fixture.store.secrets.list(ListQuery(account: StoreFixture.account), through: .unrestricted) { _ in
             opened += 1
             return true
         }
@@ -122,9 +123,9 @@ struct ListTests {
         for order in SecretOrder.allCases {
             query.order = order
             query.cursor = ListCursor([UInt8](repeating: 0, count: byteCount))
-            #expect(try fixture.store.secrets.list(query).records.count == 1)
+            #expect(try fixture.store.secrets.list(query, through: .unrestricted).records.count == 1)
             query.cursor = ListCursor([UInt8](repeating: 0xFF, count: byteCount))
-            #expect(try fixture.store.secrets.list(query).records.isEmpty)
+            #expect(try fixture.store.secrets.list(query, through: .unrestricted).records.isEmpty)
         }
     }
 
@@ -150,7 +151,7 @@ struct ListTests {
         var query = first
         var found: [SecretRecord] = []
         repeat {
-            let page = try fixture.store.secrets.list(query, where: isIncluded)
+            let page = try fixture.store.secrets.list(query, through: .unrestricted, where: isIncluded)
             #expect(page.records.count <= query.limit)
             #expect(page.next == nil || page.records.count == query.limit)
             found += page.records

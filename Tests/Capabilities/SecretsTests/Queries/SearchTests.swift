@@ -1,6 +1,7 @@
 import SeededRandom
 import Testing
 
+@testable import API
 @testable import Secrets
 @testable import SecretsSupport
 @testable import State
@@ -21,7 +22,7 @@ struct SearchTests {
         where isVisible: @escaping (String) -> Bool = { _ in true }
     ) throws -> NameScan<SecretNameIndex> {
         let allowedPrefixes = Set(reach.map { Array($0.utf8) })
-        var walk = NameScan(query, in: SecretNameIndex(includesScheduled: false), from: cursor)
+        var walk = NameScan(query, in: SecretNameIndex(includesScheduled: false), from: cursor, through: .unrestricted)
         while !walk.isDone {
             try walk.step(within: allowedPrefixes, of: fixture.store) { record, _ in isVisible(record.name.rawValue) }
         }
@@ -96,7 +97,7 @@ struct SearchTests {
         var counted = query()
         counted.folderGrouping = .countedFolders
         counted.folderCountLimits.first = count
-        var walk = NameScan(counted, in: SecretNameIndex(includesScheduled: false), from: [])
+        var walk = NameScan(counted, in: SecretNameIndex(includesScheduled: false), from: [], through: .unrestricted)
         try walk.step(within: [[]], of: fixture.store) { _, _ in true }
         #expect(!walk.isDone && walk.decryptedCount < count)
         #expect(entries(try page(counted)) == ["many/ \(count)", "z"])

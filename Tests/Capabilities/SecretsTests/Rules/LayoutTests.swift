@@ -4,6 +4,7 @@ import LMDB
 import SeededRandom
 import Testing
 
+@testable import API
 @testable import Secrets
 @testable import SecretsSupport
 
@@ -19,7 +20,7 @@ struct LayoutTests {
         try [StoreFixture.account, StoreFixture.otherAccount].flatMap { account in
             var query = ListQuery(account: account)
             query.includesScheduled = true
-            return try fixture.store.secrets.list(query).records.map { listed in
+            return try fixture.store.secrets.list(query, through: .unrestricted).records.map { listed in
                 let address = SecretAddress(key: listed.key)
                 var record = try #require(try fixture.store.secrets.record(at: address, withDeprecated: true))
                 for version in record.versions where record.deletion == nil {

@@ -80,12 +80,12 @@ extension ListSecretAccess {
             if selection.isForParameters {
                 let page = try store.parameters.list(
                     of: account, startingWith: query.namePrefix,
-                    after: position.map { String(decoding: $0, as: UTF8.self) }, limit: 1)
+                    after: position.map { String(decoding: $0, as: UTF8.self) }, limit: 1, through: .unrestricted)
                 arn = page.items.first?.id.arn(in: store.scope)
                 position = page.cursor.map { Array($0.utf8) }
             } else {
                 query.cursor = position.flatMap(ListCursor.init)
-                let page = try store.secrets.list(query)
+                let page = try store.secrets.list(query, through: .unrestricted)
                 arn = page.records.first.map { store.secrets.arn(of: $0).description }
                 position = page.next?.bytes
             }

@@ -1,3 +1,4 @@
+package import API
 import ByteCodec
 import LMDB
 package import State
@@ -49,7 +50,9 @@ extension SecretQueries {
     /// whether there is a next page), and stops at ``ListQuery/examinedMax`` when few records match.
     ///
     /// - Parameter isIncluded: The filters. Runs inside the read transaction: no waiting, no write.
-    package func list(_ query: ListQuery, where isIncluded: (SecretRecord) throws -> Bool = { _ in true }) throws -> ListPage {
+    package func list(
+        _ query: ListQuery, through items: ItemGate, where isIncluded: (SecretRecord) throws -> Bool = { _ in true }
+    ) throws -> ListPage {
         try store.environment.read { txn in
             let prefix = ListKey.prefix(account: query.account, order: query.order)
             var walk = ListWalk(limit: min(max(query.limit, 1), StateLimits.secretsPerPageMax), examinedMax: query.examinedMax)
@@ -64,7 +67,7 @@ extension SecretQueries {
                 guard walk.mayExamine() else { return .stop }
                 guard var record = try record(row: entry.secret, in: txn) else { throw StoreError.corrupted(table: store.tables.listing.name) }
                 for follower in observers { try follower.attachVisibleState(&record, isListed: true, in: store, txn) }
-                return walk.visit(key, try isIncluded(record) ? record : nil)
+                return walk.visit(key, try isIncluded(record) && items.includes(ItemSelector(.secret, record.key.resource)) ? record : nil)
             }
             return ListPage(records: walk.records, next: walk.next(behind: prefix.count))
         }

@@ -1,4 +1,5 @@
 package import LMDB
+package import State
 
 /// A folder that a search has found.
 package struct NameFolder: Equatable, Sendable {
@@ -19,6 +20,8 @@ package struct NameScan<Index: NameIndex>: Sendable {
 
     private let index: Index
     private let query: NameQuery
+    private let items: ItemGate
+    private let isFirstPage: Bool
     package private(set) var records: [Index.Record] = []
     package private(set) var folders: [NameFolder] = []
     /// The cursor of the next page; nil on the last page.
@@ -38,12 +41,16 @@ package struct NameScan<Index: NameIndex>: Sendable {
     private var allowedPrefixes: Set<[UInt8]>?
 
     /// - Parameter cursor: The previous page's ``nextCursor``; empty for the first page.
-    package init(_ query: NameQuery, in index: Index, from cursor: [UInt8]) {
+    package init(_ query: NameQuery, in index: Index, from cursor: [UInt8], through items: ItemGate) {
         self.index = index
         self.query = query
+        self.items = items
+        isFirstPage = cursor.isEmpty
         position = cursor
         pageEnd = cursor
     }
+
+    var isEmptyFirstPage: Bool { isFirstPage && records.isEmpty && folders.isEmpty }
 
     /// The approximate memory that the scan uses.
     package var byteCount: Int {
@@ -54,7 +61,8 @@ package struct NameScan<Index: NameIndex>: Sendable {
     ///
     /// - Parameter allowedPrefixes: The caller's `CallerPolicies.allowedResourcePrefixes(of:)`. Only names on which the
     ///   caller may have a permission are scanned, so the cost depends on what the caller may see.
-    /// - Parameter isVisible: Nil if the caller can see every row. Folders are then counted from the keys alone.
+    /// - Parameter isVisible: Nil if policies show the caller every row. A local call's folders are then counted from
+    ///   the keys alone.
     package mutating func step(within allowedPrefixes: Set<[UInt8]>, of store: StateStore, where isVisible: Visibility?)
         throws
     {
@@ -87,6 +95,7 @@ package struct NameScan<Index: NameIndex>: Sendable {
         let accountPrefix = Index.keyPrefix(of: query.account)
         let prefix = accountPrefix + range
         let query = query
+        let isFiltered = isVisible != nil || items.filtersLists
         var resumeKey: [UInt8]?
         try store.tables[Index.table].raw.forEach(
             prefix: prefix.span.bytes, from: .at(accountPrefix + position), in: txn
@@ -96,9 +105,13 @@ package struct NameScan<Index: NameIndex>: Sendable {
             visit: if key.withUnsafeBytes({ Index.mayMatch($0, query) }) {
                 let folder = key.withUnsafeBytes { query.folder(of: $0.prefix(Index.folderBytesMax)) }
                 var record: Index.Record?
-                if folder == nil || isVisible != nil || key.withUnsafeBytes(Index.isTruncated) {
+                if folder == nil || isFiltered || key.withUnsafeBytes(Index.isTruncated) {
                     record = try matchingRecord(at: rowKey, value: value, store, txn)
-                    guard let record, try isVisible?(record, txn) ?? true else { break visit }
+                    guard let record, try isVisible?(record, txn) ?? true,
+                        try items.includes(
+                            ItemSelector(
+                                Index.itemKind, ResourceKey(account: query.account, name: Index.name(of: record))))
+                    else { break visit }
                 }
                 try add(record, key: key, in: folder, store, txn)
                 // One resource is enough to show that a folder exists.
