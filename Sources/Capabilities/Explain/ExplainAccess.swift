@@ -1,5 +1,4 @@
 internal import API
-internal import CommandLine
 internal import Operator
 internal import State
 
@@ -28,6 +27,6 @@ struct ExplainAccess: AdminQuery {
     }
 
     func send(_ node: AdminClient) throws -> AccessAnswer {
-        try JSONText.value(AccessAnswer.self, from: try node.sendRequest(accessQuery))
+        try node.send(ExplainAccessRequest(query: accessQuery))
     }
 }

@@ -20,13 +20,8 @@ package struct ExplainCapability: SimpleCapability {
     package static var commands: [any ParsableCommand.Type] { [AccessCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 
-    package static var adminRequests: [any AdminRequest.Type] { [ListSecretAccess.adminRequest] }
-    package static var adminRoutes: [AdminRoute<Self>] {
-        [
-            AdminRoute(AccessQuery.self) {
-                AdminHandler.Response(json: try await $1.answer(by: try $0.node.services()))
-            }
-        ]
+    package static var adminRequests: [any AdminRequest.Type] {
+        [ListSecretAccess.adminRequest, ExplainAccessRequest.self]
     }
 
     private let node: NodeContext

@@ -30,12 +30,10 @@ package struct ExposureCapability: SimpleCapability {
     package static var operatorCommands: [any ParsableCommand.Type] { [FindValueCommand.self] }
 
     package static var adminRequests: [any AdminRequest.Type] {
-        [DescribePerson.adminRequest, ListExposedValues.adminRequest]
-    }
-    package static var adminRoutes: [AdminRoute<Self>] {
         [
-            AdminRoute(FindValueRequest.self) { try await $1.answer(on: $0.node) },
-            AdminRoute(OffboardRequest.self) { try await $1.answer(on: $0.node) },
+            DescribePerson.adminRequest, ListExposedValues.adminRequest, FindValueRequest.self,
+            EndApprovedAccessRequest.self, RemovePersonalGrantsRequest.self, RotateExposedSecretRequest.self,
+            GetRotationProgressRequest.self,
         ]
     }
 

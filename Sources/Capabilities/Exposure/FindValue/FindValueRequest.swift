@@ -10,20 +10,21 @@ internal import State
 ///
 /// The response has one ``ValueSearchResult`` on each line. Sending parts keeps a long search from timing out, and ends
 /// it when the command disconnects.
-struct FindValueRequest: AdminRequestEnum {
+struct FindValueRequest: AdminRequest {
     let value: Data
 
-    static var jsonWrapperKey: String? { "findValue" }
+    static let path = ["findValue", "_0"]
+    static let impact = AdminImpact.harmless
     var timeoutSeconds: Int { 120 }
     var auditFields: AuditFields? { AuditFields(.read, ExposureAuditAction.findValue) }
 
-    func answer(on node: NodeContext) async throws -> AdminHandler.Response {
+    func answer(on node: NodeContext) async throws -> AdminStream.Body {
         guard let matcher = ValueMatcher(value.withUnsafeBytes { SecretBytes(copying: $0) }) else {
             throw CommandFailure("the value is empty; pipe it into the command, or type it at the prompt")
         }
         // The search is for emergencies, so it also runs without a quorum.
         let isCurrent = (try? await node.member.stateHandle.catchUpUnlessStalled()) != nil
-        return AdminHandler.Response(stream: { [store = node.store] stream in
+        return { [store = node.store] stream in
             func send(_ part: ValueSearchResult) -> Bool {
                 stream.send(Array(JSONText.line(part).utf8))
                 return !stream.isEnded
@@ -34,6 +35,6 @@ struct FindValueRequest: AdminRequestEnum {
             }
             var scan = ValueScan(for: matcher, in: store, send: send)
             try scan.run()
-        })
+        }
     }
 }

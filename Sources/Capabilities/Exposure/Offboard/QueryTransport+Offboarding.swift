@@ -98,7 +98,7 @@ extension QueryTransport {
     func end(_ request: PersonAccess.Request) async throws {
         switch self {
         case .adminSocket(let node):
-            _ = try node.sendRequest(OffboardRequest.endRequest(account: request.account, id: request.id))
+            try node.send(EndApprovedAccessRequest(account: request.account, id: request.id))
         case .api(let client):
             _ = try await client.callAccessAPI("EndAccessRequest") { $0.member("RequestId", request.id) }
         }
@@ -107,7 +107,7 @@ extension QueryTransport {
     func remove(_ grant: PersonAccess.Grant) async throws {
         switch self {
         case .adminSocket(let node):
-            _ = try node.sendRequest(OffboardRequest.removeGrants(account: grant.account, person: grant.name))
+            try node.send(RemovePersonalGrantsRequest(account: grant.account, person: grant.name))
         case .api(let client):
             _ = try await client.callAccessAPI("DeleteAccessGrant") { json in
                 json.member("Person", grant.name)
@@ -120,7 +120,7 @@ extension QueryTransport {
     func recordOffboarding(of person: PersonAccess.DeclaredName) async throws {
         switch self {
         case .adminSocket(let node):
-            _ = try node.sendRequest(OffboardRequest.removeGrants(account: person.account, person: person.name))
+            try node.send(RemovePersonalGrantsRequest(account: person.account, person: person.name))
         case .api(let client):
             _ = try await client.callAccessAPI("DeleteAccessGrant") { $0.member("OffboardedPerson", person.name) }
         }
@@ -130,7 +130,7 @@ extension QueryTransport {
     func startRotation(of arn: String) async throws {
         do {
             switch self {
-            case .adminSocket(let node): _ = try node.sendRequest(OffboardRequest.rotate(arn: arn))
+            case .adminSocket(let node): try node.send(RotateExposedSecretRequest(arn: arn))
             case .api(let client):
                 let token = VersionID.random().rawValue
                 _ = try await client.call("RotateSecret", isIdempotent: true) { json in
@@ -143,11 +143,9 @@ extension QueryTransport {
         }
     }
 
-    func rotationProgress(of arn: String) async throws -> OffboardRequest.RotationProgress {
+    func rotationProgress(of arn: String) async throws -> GetRotationProgressRequest.Answer {
         switch self {
-        case .adminSocket(let node):
-            let answer = try node.sendRequest(OffboardRequest.rotationProgress(arn: arn))
-            return try JSONText.value(OffboardRequest.RotationProgress.self, from: answer)
+        case .adminSocket(let node): return try node.send(GetRotationProgressRequest(arn: arn))
         case .api(let client):
             let rotation = try await client.callConclave("DescribeRotation", ["SecretId": arn])
             guard rotation["VersionId"] != nil else { return .finished }
