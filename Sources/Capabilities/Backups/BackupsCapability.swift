@@ -23,12 +23,12 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
         [SnapshotCommands.Group<Main>.self, UndoCommand<Main>.self]
     }
 
-    package static var adminRequests: [any AdminRequest.Type] { [ListSnapshots.adminRequest] }
-    package static var adminRoutes: [AdminRoute<Self>] {
+    package static var adminRequests: [any AdminRequest.Type] {
         [
-            AdminRoute(BackupRequest.self) { try await $0.handler.answer($1) },
-            AdminRoute(RestoreRequest.self) { try await $0.handler.answer($1) },
-            AdminRoute(BackupReadRequest.self) { try await $1.answer(with: $0.handler) },
+            ListSnapshots.adminRequest, GetBackupStatusRequest.self, ScheduleSnapshotsRequest.self,
+            DrillSnapshotRequest.self, ListRootSealsRequest.self, ProposeRestoreRequest.self, LocateBackupRequest.self,
+            ListSnapshotFilesRequest.self, ReadSnapshotFileRequest.self, ListChangeFilesRequest.self,
+            ReadChangeFileRequest.self,
         ]
     }
 
@@ -38,9 +38,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
     private let storeMonitor: SnapshotStoreMonitor
     private let verifier: BackupVerifier
     private let tasks: [Task<Void, Never>]
-    private var handler: BackupHandler { BackupHandler(clusterMember: node.member, snapshots: snapshots) }
 
-    var snapshotStore: (any SnapshotStore)? { snapshots.settings.store }
     package var witness: BackupWitness { BackupWitness(snapshots: snapshots) }
 
     package static func readSettings(from source: SettingsSource, _ shared: inout SharedSettings) throws(CommandFailure)
@@ -129,6 +127,5 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
 
 /// The running ``BackupsCapability``, for code that does not know its `Main`.
 protocol SnapshotStoreOwner {
-    /// Nil if this node saves no snapshots.
-    var snapshotStore: (any SnapshotStore)? { get }
+    var snapshots: SharedSnapshots { get }
 }

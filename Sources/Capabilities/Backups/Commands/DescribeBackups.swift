@@ -1,5 +1,4 @@
 internal import API
-internal import CommandLine
 internal import Node
 internal import Operator
 internal import State
@@ -18,6 +17,6 @@ struct DescribeBackups: AdminQuery {
     }
 
     func send(_ node: AdminClient) throws -> BackupStatus {
-        try JSONText.value(BackupStatus.self, from: try node.sendRequest(BackupRequest.status))
+        try node.send(GetBackupStatusRequest())
     }
 }

@@ -25,8 +25,7 @@ struct NodeBackupReader: BackupReader {
         guard try DescribeBackups().send(client).continuous == true,
             FeatureLevel(rawValue: try client.status().status.level ?? 0) >= .v0_10
         else { return nil }
-        let location = try JSONText.value(
-            BackupReadRequest.Location.self, from: try client.sendRequest(BackupReadRequest.locate))
+        let location = try client.send(LocateBackupRequest())
         guard let schedule = SnapshotName(of: location.timeline + "0") else { return nil }
         self.schedule = schedule
         address = location.address
@@ -95,9 +94,7 @@ struct NodeBackupReader: BackupReader {
     // MARK: BackupReader
 
     func list(_ prefix: String) async throws -> [(name: String, byteCount: Int)] {
-        try JSONText.value([BackupReadRequest.File].self, from: try await send(.listSnapshots(prefix: prefix))).map {
-            ($0.name, $0.bytes)
-        }
+        try await runBlocking { try client.send(ListSnapshotFilesRequest(prefix: prefix)) }.map { ($0.name, $0.bytes) }
     }
 
     func fetch(_ name: String) async throws -> LocalSnapshot {
@@ -106,7 +103,7 @@ struct NodeBackupReader: BackupReader {
             try InsufficientScratchSpace.check(
                 reserve.directory, for: min(byteCount, 1 << 60), keepingFree: reserve.byteCount)
             let file = try UnlinkedFile(in: reserve.directory)
-            try client.sendRequest(BackupReadRequest.readSnapshot(name: name)) {
+            try client.sendRequest(ReadSnapshotFileRequest(name: name)) {
                 try file.append(SecretBytes(copying: $0))
             }
             return LocalSnapshot(address: address(of: name), path: file.path, file: file)
@@ -114,18 +111,18 @@ struct NodeBackupReader: BackupReader {
     }
 
     func listChangeFiles(_ prefix: String, after start: String) async throws -> [ChangeFile] {
-        try JSONText.value([String].self, from: try await send(.listChangeFiles(prefix: prefix, after: start))).map {
+        try await runBlocking { try client.send(ListChangeFilesRequest(prefix: prefix, after: start)) }.map {
             ChangeFile(name: $0)
         }
     }
 
     func readChangeFile(_ name: String) async throws -> [UInt8] {
-        do { return try await send(.readChangeFile(name: name)).withUnsafeBytes { [UInt8]($0) } } catch {
+        do {
+            return try await runBlocking {
+                try client.send(ReadChangeFileRequest(name: name)).withUnsafeBytes { [UInt8]($0) }
+            }
+        } catch {
             throw StoreAccessFailure(description: "\(error)")
         }
-    }
-
-    private func send(_ request: BackupReadRequest) async throws -> SecretBytes {
-        try await runBlocking { try client.sendRequest(request) }
     }
 }

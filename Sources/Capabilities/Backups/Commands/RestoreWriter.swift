@@ -30,8 +30,8 @@ struct RestoreWriter: Sendable {
         let mutation = Mutation(
             account: account, at: time, keyTerm: keyring.currentTerm, level: level >= .v0_10 ? .v0_10 : .v0_1,
             permit: level >= .v0_10 ? permit : nil, command: command)
-        let answer = try client.sendRequest(
-            RestoreRequest.propose(mutation: Data(mutation.encode()), undoSince: undoSince?.rfc3339))
+        let answer = try client.send(
+            ProposeRestoreRequest(encodedMutation: Data(mutation.encode()), undoSince: undoSince?.rfc3339))
         let outcome = try Outcome(decoding: answer.bytes, schema: schema)
         if case .failed(let failure) = outcome { throw failure }
         return outcome

@@ -1,4 +1,3 @@
-internal import CommandLine
 package import Operator
 
 /// The backup schedule as `conclave apply` declares it.
@@ -32,11 +31,11 @@ extension BackupQueries {
 extension AdminClient {
     /// - Returns: Warnings.
     package func set(_ schedule: ScheduleSettings) throws -> [String] {
-        _ = try sendRequest(
-            BackupRequest.schedule(
+        try send(
+            ScheduleSnapshotsRequest(
                 intervalSeconds: schedule.intervalSeconds, keptCount: schedule.keptCount,
                 isContinuous: schedule.isContinuous))
-        let status = try JSONText.value(BackupStatus.self, from: try sendRequest(BackupRequest.status))
+        let status = try send(GetBackupStatusRequest())
         return (status.nodeProblem.map { ["this node cannot save snapshots: \($0)"] } ?? [])
             + (status.isCopy == true ? [ScheduleSettings.copyWarning] : [])
     }

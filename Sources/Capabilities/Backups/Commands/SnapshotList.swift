@@ -39,7 +39,7 @@ struct ListSnapshots: AdminQuery {
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         try viewer.requireClusterAccess(
             "Snapshots hold all accounts, so only callers of the cluster's account list them.")
-        guard let store = try node.capability((any SnapshotStoreOwner).self).snapshotStore else {
+        guard let store = try node.snapshots.settings.store else {
             return Answer(directory: nil)
         }
         let catalog = try await BackupCatalog(store, cluster: node.store.keyring.clusterID)

@@ -1,6 +1,5 @@
 internal import ArgumentParser
 internal import CommandLine
-internal import Crypto
 internal import Encodings
 internal import FoundationEssentials
 internal import Keyring
@@ -46,22 +45,21 @@ extension SnapshotCommands {
                 throw CommandFailure("at least one snapshot must be kept (--keep)")
             }
             if isOff {
-                _ = try node.sendRequest(BackupRequest.schedule(intervalSeconds: 0, keptCount: 0))
+                try node.send(ScheduleSnapshotsRequest(intervalSeconds: 0, keptCount: 0))
                 return node.printSuccess("No snapshot is saved any more.")
             }
             if interval != nil || isContinuous != nil { try changeSchedule() }
-            let answer = try node.sendRequest(BackupRequest.status)
-            let status = try answer.decoded(BackupStatus.self)
+            let (status, json) = try node.sendKeepingJSON(GetBackupStatusRequest())
             if interval != nil, status.isCopy == true {
                 FileHandles.printToStandardError("Warning: \(ScheduleSettings.copyWarning)")
             }
-            FileHandles.print(node.format == .json ? answer.text + "\n" : status.text)
+            if node.format == .json { FileHandles.print(json) } else { FileHandles.print(status.text) }
         }
 
         /// Refuses a change to `1M`: if months are meant, the new snapshots prune all earlier ones within minutes.
         private func parseInterval(_ text: String) throws -> Int64 {
             if let duration = DurationText(text), duration.mayMeanMonths, let reason = duration.warning {
-                let current = try? node.sendRequest(BackupRequest.status).decoded(BackupStatus.self)
+                let current = try? node.send(GetBackupStatusRequest())
                 guard current?.intervalSeconds.map(Int64.init) == duration.seconds else {
                     throw CommandFailure("'\(text)' (--every) \(reason)")
                 }
@@ -77,12 +75,12 @@ extension SnapshotCommands {
             }
             let current =
                 seconds != nil && keptCount != nil
-                ? nil : try node.sendRequest(BackupRequest.status).decoded(BackupStatus.self)
+                ? nil : try node.send(GetBackupStatusRequest())
             guard let intervalSeconds = seconds.map(UInt32.init) ?? current?.intervalSeconds else {
                 throw CommandFailure("there is no schedule yet; give --every too")
             }
-            _ = try node.sendRequest(
-                BackupRequest.schedule(
+            try node.send(
+                ScheduleSnapshotsRequest(
                     intervalSeconds: intervalSeconds,
                     keptCount: keptCount ?? current?.keptCount ?? ScheduleSettings.keptCountDefault,
                     isContinuous: isContinuous))
@@ -104,16 +102,13 @@ extension SnapshotCommands {
         func run() async throws {
             let progress = ProgressLine("Restoring the newest snapshot as a drill")
             defer { progress.end() }
-            let answer = try node.sendRequest(BackupRequest.drill)
+            let (proof, json) = try node.sendKeepingJSON(DrillSnapshotRequest())
             progress.end()
-            let proof = try answer.decoded(SharedSnapshots.TestRestoreResult.self)
+            if node.format == .json { return FileHandles.print(json) }
             FileHandles.print(
-                node.format == .json
-                    ? answer.text + "\n"
-                    : "Proved: '\(proof.file)' can be restored. Secrets: \(proof.secrets), values opened: \(proof.values).\n"
-                        + (proof.entries.map { "With the \($0) log entries after it, it equals the cluster's state.\n" }
-                            ?? "")
-            )
+                "Proved: '\(proof.file)' can be restored. Secrets: \(proof.secrets), values opened: \(proof.values).\n"
+                    + (proof.entries.map { "With the \($0) log entries after it, it equals the cluster's state.\n" }
+                        ?? ""))
         }
     }
 }
@@ -121,17 +116,7 @@ extension SnapshotCommands {
 extension AdminClient {
     /// Returns the root key as wrapped by each node's seals. Empty if the node runs an older release that does not
     /// support the request.
-    func rootSeals() -> [RootSeal] { (try? sendRequest(BackupRequest.seals).decoded([RootSeal].self)) ?? [] }
-}
-
-extension SecretBytes {
-    fileprivate var text: String { withUnsafeBytes { String(decoding: $0, as: UTF8.self) } }
-
-    fileprivate func decoded<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        let decoder = JSONDecoder()
-        decoder.keyDecodingStrategy = .convertFromSnakeCase
-        return try decoder.decode(type, from: withUnsafeBytes { Data($0) })
-    }
+    func rootSeals() -> [RootSeal] { (try? send(ListRootSealsRequest())) ?? [] }
 }
 
 extension BackupStatus {
