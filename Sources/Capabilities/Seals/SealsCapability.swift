@@ -18,12 +18,16 @@ package struct SealsCapability: Capability {
     package static var operatorCommands: [any ParsableCommand.Type] {
         [SealCommands.self, OperatorClose.self, OperatorOpen.self]
     }
-    package static var adminRequests: [any AdminRequest.Type] { [ListSeals.adminRequest] }
-    package static var adminRoutes: [AdminRoute<Self>] {
-        [AdminRoute(SealRequest.self) { try await $0.handler.answer($1) }]
+    package static var adminRequests: [any AdminRequest.Type] { [ListSeals.adminRequest] + sealedNodeRequests }
+    /// The requests that a ``SealedNode`` answers, or refuses with an audit record.
+    static var sealedNodeRequests: [any AdminRequest.Type] {
+        [
+            ListNodeSealsRequest.self, AddSealRequest.self, TestSealsRequest.self, RemoveSealRequest.self,
+            LendRootKeyRequest.self, CloseClusterRequest.self, GetSealStateRequest.self, OpenNodeRequest.self,
+        ]
     }
 
-    private let handler: SealHandler
+    let handler: SealHandler
     private let backgroundTasks: [Task<Void, Never>]
 
     /// Installs the handler for `conclave operator close` before the peer links start, so that no close request from a

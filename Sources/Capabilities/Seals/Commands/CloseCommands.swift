@@ -18,7 +18,7 @@ struct OperatorClose: ParsableCommand {
     @OptionGroup var node: LocalNodeOptions
 
     func run() throws {
-        let report = try node.sendAndDecode(.close, for: ClosingReport.self)
+        let report = try node.send(CloseClusterRequest())
         FileHandles.print(node.format == .json ? JSONText.line(report) : Self.text(report))
         try node.wait(until: .closed)
         if !report.notClosed.isEmpty { throw ExitCode.failure }
@@ -48,15 +48,14 @@ struct OperatorOpen: ParsableCommand {
     @OptionGroup var node: LocalNodeOptions
 
     func run() throws {
-        var state = try node.sendAndDecode(.state, for: SealState.self)
+        var state = try node.send(GetSealStateRequest())
         if shares.hasShareSource, let recipient = state.recipient {
             try shares.readShares { share in
-                state = try node.sendAndDecode(
-                    .open(share: recipient.encrypt(share, context: SealState.shareContext)), for: SealState.self)
+                state = try node.send(OpenNodeRequest(share: recipient.encrypt(share, context: SealState.shareContext)))
                 return state.status == .opening || state.status == .open
             }
         } else {
-            state = try node.sendAndDecode(.open(share: nil), for: SealState.self)
+            state = try node.send(OpenNodeRequest(share: nil))
         }
         if state.status == .opening {
             try node.wait(until: .open)
@@ -74,7 +73,7 @@ extension LocalNodeOptions {
     /// node changes state.
     fileprivate func wait(until status: SealState.Status) throws(CommandFailure) {
         let deadline = ContinuousClock.now + .seconds(60)
-        while (try? sendAndDecode(.state, for: SealState.self))?.status != status {
+        while (try? send(GetSealStateRequest()))?.status != status {
             guard .now < deadline else {
                 throw CommandFailure("the node is not \(status.rawValue) after a minute; look at its log")
             }

@@ -13,13 +13,13 @@ struct AddSealOptions: ParsableArguments {
     @OptionGroup var node: LocalNodeOptions
 
     /// - Returns: The name of the new seal.
-    func add(_ kind: String, _ spec: SealRequest.SealSpec) throws -> String {
+    func add(_ kind: String, _ spec: SealSpec) throws -> String {
         let name = try RawSetting(text: name ?? kind, origin: "--name").parse(Self.parseName)
-        _ = try node.sendRequest(SealRequest.add(name: name, spec))
+        try node.send(AddSealRequest(name: name, spec: spec))
         return name
     }
 
-    func addNodeSeal(_ kind: String, _ spec: SealRequest.SealSpec) throws {
+    func addNodeSeal(_ kind: String, _ spec: SealSpec) throws {
         node.printSuccess("Seal '\(try add(kind, spec))' opens this node.")
     }
 

@@ -31,7 +31,7 @@ struct SealCommands: ParsableCommand {
             let directory = try DataDirectory(flag: node.dataDir)
             let rows: [SealRow]
             do {
-                rows = try node.sendAndDecode(.list, for: [SealRow].self)
+                rows = try node.send(ListNodeSealsRequest())
             } catch is NodeNotRunning {
                 rows = try SealedKeyring(path: directory.keyringFile).labels.map { SealRow($0) }
             }
@@ -62,7 +62,7 @@ struct SealCommands: ParsableCommand {
         func run() throws {
             try SealCommands.validateSealName(name: name)
             if shares.hasShareSource { return try testShares() }
-            let results = try node.sendAndDecode(.test(name: name), for: [SealTestResult].self)
+            let results = try node.send(TestSealsRequest(name: name))
             guard !results.isEmpty else {
                 throw CommandFailure("this node has no unattended seal; try its shares with --shares")
             }
@@ -107,7 +107,7 @@ struct SealCommands: ParsableCommand {
         func run() throws {
             try SealCommands.validateSealName(name: name)
             let labels = try SealedKeyring(path: try DataDirectory(flag: node.dataDir).keyringFile).labels
-            _ = try node.sendRequest(SealRequest.remove(name: name, proof: try shares.key(for: labels)?.recipient))
+            try node.send(RemoveSealRequest(name: name, proof: try shares.key(for: labels)?.recipient))
             node.printSuccess(
                 "Seal '\(name)' is removed. It still opens older snapshots, and they hold today's keys until you run: conclave operator rotate-keys"
             )

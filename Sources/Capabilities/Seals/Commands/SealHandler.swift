@@ -1,4 +1,3 @@
-internal import AuditRecords
 internal import CommandLine
 internal import KMS
 internal import Keyring
@@ -9,49 +8,24 @@ internal import State
 
 internal import struct Raft.NodeID
 
-/// Handles ``SealRequest``s on a node that is open (unsealed). Thread-safe.
+/// Changes the seals of a node that is open (unsealed). Thread-safe.
 struct SealHandler: Sendable {
+    /// The timeout of a request that tries seals, each of which may be slow to fail.
+    static let sealTestTimeoutSeconds = 300
+
     let task: SealTask
     let closer: NodeCloser
 
     private var member: ClusterMember { task.member }
     private var keyring: Keyring { task.store.keyring }
 
-    func answer(_ request: SealRequest) async throws -> AdminHandler.Response {
-        switch request {
-        case .list:
-            let otherNodes = try SealRecord.current(in: task.store).ownSealsSortedByNode.filter {
-                $0.node != member.node.id
-            }
-            let otherNodeRows = otherNodes.flatMap { other in other.seals.map { SealRow($0.label, of: "\(other.node)") }
-            }
-            return .init(json: keyring.seals.map { SealRow($0.label) } + otherNodeRows)
-        case .test(let name): return .init(json: try await test(name))
-        case .add(let name, let spec): return try await performChange { try await add(name, spec) }
-        case .remove(let name, let proof):
-            return try await performChange { try await remove(try seal(named: name), proof: proof) }
-        case .lendRootKey: return .init(body: keyring.rootKeyForOperator)
-        case .close:
-            try requireFeatureLevel()
-            var answer = AdminHandler.Response(json: try await closer.closeAll(member))
-            answer.stream = { [closer] _ in closer.stopIfClosed() }
-            return answer
-        case .state, .open:
-            guard !closer.closeMarker.state.isClosed else {
-                throw CommandFailure("the node is closing; try again")
-            }
-            if case .open = request { try closer.closeMarker.markOpen() }
-            return .init(json: SealState(status: .open))
-        }
-    }
-
-    private func requireFeatureLevel() throws(CommandFailure) {
+    func requireFeatureLevel() throws(CommandFailure) {
         guard member.node.board.featureLevel >= .v0_6 else {
             throw CommandFailure("\(ProposalFailure.needsUpgrade)")
         }
     }
 
-    private func seal(named name: String) throws(CommandFailure) -> Seal {
+    func seal(named name: String) throws(CommandFailure) -> Seal {
         let seals = keyring.seals
         guard let seal = seals.first(where: { $0.label.name == name }) else {
             throw CommandFailure(noSeal: name, among: seals.map(\.label))
@@ -59,17 +33,19 @@ struct SealHandler: Sendable {
         return seal
     }
 
-    private func test(_ name: String?) async throws -> [SealTestResult] {
-        let results = if let name { [await task.test(try seal(named: name))] } else { await task.testUnattendedSeals() }
-        if results.contains(where: { $0.problem != nil }) { AuditRecordBuilder.current?.add { $0 = $0.with(.failed) } }
-        return results
+    // MARK: Changes
+
+    func add(_ name: String, _ spec: SealSpec) async throws {
+        try await performChange { try await addSeal(name, spec) }
     }
 
-    // MARK: Changes
+    func remove(_ name: String, proof: SealRecipient?) async throws {
+        try await performChange { try await removeSeal(try seal(named: name), proof: proof) }
+    }
 
     /// Runs a seal change exclusively and against up-to-date cluster state, and syncs the keyring file before and after
     /// it.
-    private func performChange(_ change: () async throws -> Void) async throws -> AdminHandler.Response {
+    private func performChange(_ change: () async throws -> Void) async throws {
         try await task.withExclusiveAccess {
             try await member.catchUp()
             try requireFeatureLevel()
@@ -77,10 +53,9 @@ struct SealHandler: Sendable {
             try await change()
             try await task.syncSharedSeals()
         }
-        return AdminHandler.Response()
     }
 
-    private func add(_ name: String, _ spec: SealRequest.SealSpec) async throws {
+    private func addSeal(_ name: String, _ spec: SealSpec) async throws {
         guard !keyring.seals.contains(where: { $0.label.name == name }) else { throw Self.refusal(.sealNameTaken) }
         let seal: Seal
         do { seal = try await makeSeal(name, spec) } catch {
@@ -93,7 +68,7 @@ struct SealHandler: Sendable {
         }
     }
 
-    private func makeSeal(_ name: String, _ spec: SealRequest.SealSpec) async throws -> Seal {
+    private func makeSeal(_ name: String, _ spec: SealSpec) async throws -> Seal {
         let source: SealLabel.Source
         switch spec {
         case .shares(let set, let recipient):
@@ -113,7 +88,7 @@ struct SealHandler: Sendable {
     }
 
     /// Removes a seal, but only after another seal has just proved that it opens this node.
-    private func remove(_ seal: Seal, proof: SealRecipient?) async throws {
+    private func removeSeal(_ seal: Seal, proof: SealRecipient?) async throws {
         // If a node has no seals of its own, only shared seals count: this node's own seals cannot open it.
         let nodeWithoutOwnSeals =
             seal.label.isShared
@@ -166,4 +141,8 @@ struct SealHandler: Sendable {
             CommandFailure("a node may have \(Seal.countMax) seals of its own, and share as many; remove one first")
         }
     }
+}
+
+extension NodeContext {
+    var sealHandler: SealHandler { get throws { try capability(SealsCapability.self).handler } }
 }

@@ -66,7 +66,7 @@ extension AdminClient {
             // If the key file is the node's only seal, it may also be the only way to open the snapshot, so its error
             // must surface.
             guard sealedKeyring.labels != [.initial] else { throw error }
-            return try sealedKeyring.open(root: try sendRequest(SealRequest.lendRootKey))
+            return try sealedKeyring.open(root: try send(LendRootKeyRequest()))
         }
     }
 }

@@ -134,9 +134,9 @@ package final class SealedNode: Unsealer {
 
     package func answer(_ line: Data, on channel: any Channel) async -> AdminHandler.Response {
         if FindingsRequest(line: line) != nil {
-            return AdminHandler.Response(json: StatusReport(findings: [sealedFinding]))
+            return FindingsRequest.response(for: StatusReport(findings: [sealedFinding]))
         }
-        guard let request = SealRequest(line: line) else {
+        guard let request = SealsCapability.sealedNodeRequests.parse(line) else {
             return AdminHandler.Response(error: notOpenError.description)
         }
         let caller = await LocalCaller.of(channel)
@@ -156,8 +156,11 @@ package final class SealedNode: Unsealer {
                 auditRequest(nil, &state)
                 if let opened { finishOpening(opened.keyring, from: opened.seal, &state) }
             }
-            if case .list = request { return AdminHandler.Response(json: sealedKeyring.labels.map { SealRow($0) }) }
-            return AdminHandler.Response(json: sealState)
+            return switch request {
+            case is ListNodeSealsRequest: ListNodeSealsRequest.response(for: sealedKeyring.labels.map { SealRow($0) })
+            case is OpenNodeRequest: OpenNodeRequest.response(for: sealState)
+            default: GetSealStateRequest.response(for: sealState)
+            }
         } catch {
             logger.warning("a request of the operator has failed", metadata: ["error": "\(error)"])
             state.withLock { auditRequest("\(error)", &$0) }
@@ -173,16 +176,17 @@ package final class SealedNode: Unsealer {
     }
 
     /// - Returns: The keyring and the seal's name, if the request has unsealed the keyring.
-    private func execute(_ request: SealRequest) async throws -> (keyring: Keyring, seal: String)? {
+    private func execute(_ request: any AdminRequest) async throws -> (keyring: Keyring, seal: String)? {
         switch request {
-        case .list, .state: return nil
-        case .open(nil): return try await keyProvider.open(sealedKeyring, by: sealedKeyring.labels)
-        case .open(let share?): return try addShare(share)
-        case .close:
+        case is ListNodeSealsRequest, is GetSealStateRequest: return nil
+        case let request as OpenNodeRequest:
+            if let share = request.share { return try addShare(share) }
+            return try await keyProvider.open(sealedKeyring, by: sealedKeyring.labels)
+        case is CloseClusterRequest:
             guard try close() else { throw notOpenError }
             throw CommandFailure(
                 "this node is closed, but cannot tell other nodes without its keys; if one is open, run this there")
-        case .add, .test, .remove, .lendRootKey: throw notOpenError
+        default: throw notOpenError
         }
     }
 
