@@ -23,12 +23,10 @@ package struct SignInCapability: SimpleCapability {
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 
     package static var adminRequests: [any AdminRequest.Type] {
-        [DescribeSignIn.adminRequest, ListSignInSessions.adminRequest]
-    }
-    package static var adminRoutes: [AdminRoute<Self>] {
         [
-            AdminRoute(SignInRequest.self) { try await $1.answer(on: $0.node) },
-            AdminRoute(CheckSignIn.self) { try await $1.answer(on: $0.node) },
+            DescribeSignIn.adminRequest, ListSignInSessions.adminRequest, EnableSignInRequest.self,
+            CheckSignInRequest.self, DisableSignInRequest.self, EndSessionsByNameRequest.self,
+            EndSessionsBySubjectRequest.self,
         ]
     }
 

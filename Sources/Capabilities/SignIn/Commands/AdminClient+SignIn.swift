@@ -8,6 +8,8 @@ extension AdminClient {
     )
         throws
     {
-        _ = try sendRequest(SignInRequest.enable(settings, clientSecret: clientSecret, connection, isForced: false))
+        _ = try send(
+            EnableSignInRequest(settings: settings, clientSecret: clientSecret, connection: connection, isForced: false)
+        )
     }
 }

@@ -19,8 +19,7 @@ extension SignInCommands {
         @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
-            let json = try node.sendRequest(CheckSignIn())
-            let report = try JSONText.value(CheckSignIn.Report.self, from: json)
+            let (report, json) = try node.sendKeepingJSON(CheckSignInRequest())
             if node.format == .json {
                 FileHandles.print(json)
             } else {

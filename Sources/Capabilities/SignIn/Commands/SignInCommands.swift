@@ -26,8 +26,7 @@ struct SignInCommands: AsyncParsableCommand {
         @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
-            let result = try JSONText.value(
-                SignInRequest.EndSessionsResponse.self, from: try node.sendRequest(SignInRequest.disable))
+            let result = try node.send(DisableSignInRequest())
             printResult(
                 result, as: node.format,
                 "Sign-in is disabled. Ended \(describeCount(sessions: result.endedSessions)).\n")
@@ -52,13 +51,11 @@ struct SignInCommands: AsyncParsableCommand {
         var person: String
 
         func run() async throws {
-            let (result, scopeDescription): (SignInRequest.EndSessionsResponse, String)
+            let (result, scopeDescription): (EndSessionsResponse, String)
             let transport = try options.connect()
             switch transport {
             case .adminSocket(let node):
-                result = try JSONText.value(
-                    SignInRequest.EndSessionsResponse.self,
-                    from: try node.sendRequest(SignInRequest.end(person: person)))
+                result = try node.send(EndSessionsByNameRequest(name: person))
                 scopeDescription = "in this region"
             case .api(let client):
                 result = try await endRemotely(client)
@@ -93,7 +90,7 @@ struct SignInCommands: AsyncParsableCommand {
             }
         }
 
-        private func endRemotely(_ client: APIClient) async throws -> SignInRequest.EndSessionsResponse {
+        private func endRemotely(_ client: APIClient) async throws -> EndSessionsResponse {
             let response = try await client.call(EndSignInSessions.name, of: "Conclave") { $0.member("Person", person) }
             let answer = try client.successBody(of: response, to: EndSignInSessions.name)
             func list(_ name: String) -> [String]? {
@@ -102,7 +99,7 @@ struct SignInCommands: AsyncParsableCommand {
             guard let count = answer["EndedSessions"]?.integer(in: 0...Int.max) else {
                 throw CommandFailure("the answer cannot be read; run the same release of conclave as the cluster")
             }
-            return SignInRequest.EndSessionsResponse(
+            return EndSessionsResponse(
                 endedSessions: count, otherRegions: list("OtherRegions") ?? [], similarNames: list("SimilarNames"),
                 people: list("People"))
         }
@@ -145,7 +142,7 @@ struct SignInCommands: AsyncParsableCommand {
     static func describeCount(sessions count: Int) -> String { count == 1 ? "1 session" : "\(count) sessions" }
 
     private static func printResult(
-        _ result: SignInRequest.EndSessionsResponse, as format: OutputFormat, _ sentence: String
+        _ result: EndSessionsResponse, as format: OutputFormat, _ sentence: String
     ) {
         if format == .json { return FileHandles.print(JSONText.line(result)) }
         FileHandles.print(sentence)
@@ -167,9 +164,7 @@ extension QueryTransport {
     /// Ends the sessions of the person with this `sub` claim, and returns their number.
     package func endSessions(ofSubject subject: String) async throws -> Int {
         switch self {
-        case .adminSocket(let node):
-            let answer = try node.sendRequest(SignInRequest.endBySubject(subject: subject))
-            return try JSONText.value(SignInRequest.EndSessionsResponse.self, from: answer).endedSessions
+        case .adminSocket(let node): return try node.send(EndSessionsBySubjectRequest(subject: subject)).endedSessions
         case .api(let client):
             let answer = try await client.call(EndSignInSessions.name, of: "Conclave", isIdempotent: true) {
                 $0.member("Subject", subject)

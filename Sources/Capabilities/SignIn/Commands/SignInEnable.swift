@@ -66,11 +66,10 @@ extension SignInCommands {
 
         func run() async throws {
             let settings = try settings
-            let json = try node.sendRequest(
-                SignInRequest.enable(
-                    settings, clientSecret: try clientSecretFile.map(Self.readClientSecret),
-                    try provider.connectionSettings(), isForced: force))
-            let answer = try JSONText.value(SignInRequest.EnableResponse.self, from: json)
+            let (answer, json) = try node.sendKeepingJSON(
+                EnableSignInRequest(
+                    settings: settings, clientSecret: try clientSecretFile.map(Self.readClientSecret),
+                    connection: try provider.connectionSettings(), isForced: force))
             for warning in settings.warnings + (answer.wideningWarnings ?? []) {
                 FileHandles.printToStandardError("Warning: \(warning)")
             }

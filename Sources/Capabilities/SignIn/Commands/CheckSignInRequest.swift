@@ -11,7 +11,7 @@ internal import State
 
 /// Makes a node test everything that sign-in needs from the provider. It is not an admin query, because it makes the
 /// node send outbound requests.
-struct CheckSignIn: AdminRequestEnum {
+struct CheckSignInRequest: AdminRequest {
     struct Check: Codable {
         enum Result: String, Codable { case ok, warning, failed }
 
@@ -27,13 +27,12 @@ struct CheckSignIn: AdminRequestEnum {
 
     private static let signingAlgorithms = ["RS256", "RS384", "RS512", "ES256", "ES384", "ES512"]
 
-    static var jsonWrapperKey: String? { "signInCheck" }
-    var timeoutSeconds: Int { 60 }
+    static let path = ["signInCheck", "_0"]
+    static let impact = AdminImpact.harmless
     var auditFields: AuditFields? { nil }
 
-    func answer(on node: NodeContext) async throws -> AdminHandler.Response {
-        let services = try node.services()
-        try await services.stateHandle.catchUpUnlessStalled()
+    func answer(on node: NodeContext) async throws -> Report {
+        let services = try await node.caughtUpServices()
         guard let settings = try node.store.signIn.settings() else {
             throw CommandFailure("sign-in is not enabled; run 'conclave sign-in enable'")
         }
@@ -41,7 +40,7 @@ struct CheckSignIn: AdminRequestEnum {
         let checks =
             await Self.checks(of: RelyingParty(settings: settings, services: services), grants)
             + Self.roleChecks(grants)
-        return AdminHandler.Response(json: Report(redirectUrl: settings.redirectURL, checks: checks))
+        return Report(redirectUrl: settings.redirectURL, checks: checks)
     }
 
     private static func checks(of relyingParty: RelyingParty, _ grants: GrantSummary) async -> [Check] {
