@@ -16,12 +16,12 @@ package final class NotificationsCapability: SimpleCapability {
     package static var limits: [LimitSection] { NotificationsLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [NotifyCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRoutes: [AdminRoute<NotificationsCapability>] {
-        [AdminRoute(NotifyRequest.self) { try await $1.answer(on: $0.node, with: $0.sender) }]
+    package static var adminRequests: [any AdminRequest.Type] {
+        [AddReceiverRequest.self, ListReceiversRequest.self, TestReceiverRequest.self, RemoveReceiverRequest.self]
     }
 
     private let node: NodeContext
-    private let sender: Sender
+    let sender: Sender
     private let receivers: ReceiverCache
     private let tasks = Mutex<[Task<Void, Never>]>([])
 

@@ -27,8 +27,8 @@ package struct ProvidersCapability: SimpleCapability {
     package static var limits: [LimitSection] { ProvidersLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [ProviderCommands.self] }
-    package static var adminRoutes: [AdminRoute<Self>] {
-        [AdminRoute(IssuerRequest.self) { try await $1.answer($0.providers, on: $0.node) }]
+    package static var adminRequests: [any AdminRequest.Type] {
+        [ListProvidersRequest.self, AllowProviderRequest.self, RefreshProviderRequest.self, RemoveProviderRequest.self]
     }
 
     private let node: NodeContext

@@ -1,6 +1,5 @@
 internal import ArgumentParser
 internal import CommandLine
-internal import Crypto
 internal import Operator
 internal import Providers
 
@@ -28,9 +27,8 @@ struct NotifyCommands: AsyncParsableCommand {
         @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
-            let json = try send(.list, to: node)
+            let (response, json) = try node.sendKeepingJSON(ListReceiversRequest())
             if node.format == .json { return FileHandles.print(json) }
-            let response = try JSONText.value(NotifyRequest.ListResponse.self, from: json)
             let rows = response.receivers.map {
                 [$0.name, $0.kind.rawValue, $0.host, $0.waitingSince.map { "since \($0)" } ?? "nothing"]
             }
@@ -70,9 +68,10 @@ struct NotifyCommands: AsyncParsableCommand {
             }
             let url = try TextFile.read(urlFile == "-" ? "/dev/stdin" : urlFile).split(whereSeparator: \.isWhitespace)
             let caCertificates = try caFile.map { try CAFile.certificates(in: $0, of: "receiver") }
-            let json = try send(
-                .add(name: name, kind: kind, url: url.joined(separator: " "), caCertificates: caCertificates), to: node)
-            let response = try JSONText.value(NotifyRequest.AddResponse.self, from: json)
+            let request = AddReceiverRequest(
+                name: name, kind: kind, url: url.joined(separator: " "), caCertificates: caCertificates)
+            try request.validate()
+            let (response, json) = try node.sendKeepingJSON(request)
             if response.paused { warnOfPause() }
             if node.format == .json { return FileHandles.print(json) }
             FileHandles.print("Added \(name), at \(response.host). Try it with 'conclave notify test \(name)'.\n")
@@ -91,7 +90,8 @@ struct NotifyCommands: AsyncParsableCommand {
         var name: String
 
         func run() async throws {
-            _ = try send(.test(name: name), to: node)
+            try Receiver.validate(name: name)
+            try node.send(TestReceiverRequest(name: name))
             node.printSuccess("The receiver has accepted a test message.")
         }
     }
@@ -105,15 +105,11 @@ struct NotifyCommands: AsyncParsableCommand {
         var name: String
 
         func run() async throws {
-            _ = try send(.remove(name: name), to: node)
+            try Receiver.validate(name: name)
+            try node.send(RemoveReceiverRequest(name: name))
             node.printSuccess("Removed \(name).")
         }
     }
 
-    private static func send(_ request: NotifyRequest, to node: LocalNodeOptions) throws -> SecretBytes {
-        try request.validate()
-        return try node.sendRequest(request)
-    }
-
-    private static func warnOfPause() { FileHandles.printToStandardError("Warning: \(NotifyRequest.pausedMessage).") }
+    private static func warnOfPause() { FileHandles.printToStandardError("Warning: \(Receiver.pausedMessage).") }
 }

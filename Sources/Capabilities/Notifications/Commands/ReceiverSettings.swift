@@ -1,4 +1,3 @@
-internal import CommandLine
 internal import Crypto
 internal import Encodings
 internal import HTTPClient
@@ -32,8 +31,8 @@ package struct ReceiverSettings: Codable, Equatable, Sendable {
         if let host = HTTPSURL(url)?.endpoint.address.host { try await Sender.refuseForbidden(host: host) }
     }
 
-    fileprivate func request(url: String) -> NotifyRequest {
-        .add(name: name, kind: kind, url: url, caCertificates: caCertificates)
+    fileprivate func request(url: String) -> AddReceiverRequest {
+        AddReceiverRequest(name: name, kind: kind, url: url, caCertificates: caCertificates)
     }
 }
 
@@ -51,13 +50,12 @@ extension ReceiverSettings {
 extension AdminClient {
     /// Only a webhook has a signing key.
     package func add(_ receiver: ReceiverSettings, url: String) throws -> (signingKey: String?, warnings: [String]) {
-        let answer = try sendRequest(receiver.request(url: url))
-        let response = try JSONText.value(NotifyRequest.AddResponse.self, from: answer)
-        return (response.signingKey, response.paused ? [NotifyRequest.pausedMessage] : [])
+        let response = try send(receiver.request(url: url))
+        return (response.signingKey, response.paused ? [Receiver.pausedMessage] : [])
     }
 
     package func remove(_ receiver: ReceiverSettings) throws {
-        _ = try sendRequest(NotifyRequest.remove(name: receiver.name))
+        try send(RemoveReceiverRequest(name: receiver.name))
     }
 }
 

@@ -23,13 +23,11 @@ struct ProviderCommands: AsyncParsableCommand {
         @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
-            let json = try node.sendRequest(IssuerRequest.list)
-            if node.format == .json { return FileHandles.print(json) }
-            let providers = try JSONText.value(AllowedIssuers.self, from: json).providers
-            FileHandles.print(
-                providers.isEmpty
+            try node.sendAndPrint(ListProvidersRequest()) {
+                $0.providers.isEmpty
                     ? "No provider is allowed, so nodes fetch no keys.\n"
-                    : providers.map(\.text).joined(separator: "\n"))
+                    : $0.providers.map(\.text).joined(separator: "\n")
+            }
         }
     }
 
@@ -67,7 +65,7 @@ struct ProviderCommands: AsyncParsableCommand {
             if let problem = rule.validationError(allowsShortIntervals: true) {
                 throw CommandFailure(problem)
             }
-            try sendAndPrint(.allow(rule), on: node)
+            try node.sendAndPrint(AllowProviderRequest(rule: rule)) { $0.text }
         }
     }
 
@@ -81,7 +79,7 @@ struct ProviderCommands: AsyncParsableCommand {
         @Argument(help: issuerHelp)
         var issuer: String
 
-        func run() async throws { try sendAndPrint(.refresh(issuer), on: node) }
+        func run() async throws { try node.sendAndPrint(RefreshProviderRequest(issuer: issuer)) { $0.text } }
     }
 
     struct Remove: AsyncParsableCommand {
@@ -94,15 +92,9 @@ struct ProviderCommands: AsyncParsableCommand {
         var issuer: String
 
         func run() async throws {
-            _ = try node.sendRequest(IssuerRequest.remove(issuer))
+            try node.send(RemoveProviderRequest(issuer: issuer))
             node.printSuccess("Nodes no longer call the provider, and its fetched keys are deleted.")
         }
-    }
-
-    private static func sendAndPrint(_ request: IssuerRequest, on node: LocalNodeOptions) throws {
-        let json = try node.sendRequest(request)
-        if node.format == .json { return FileHandles.print(json) }
-        FileHandles.print(try JSONText.value(AllowedIssuer.self, from: json).text)
     }
 }
 

@@ -50,10 +50,10 @@ extension ProviderSettings {
 }
 
 extension AdminClient {
-    package func allow(_ provider: ProviderSettings) throws { _ = try sendRequest(IssuerRequest.allow(provider.rule)) }
+    package func allow(_ provider: ProviderSettings) throws { _ = try send(AllowProviderRequest(rule: provider.rule)) }
 
     package func remove(_ provider: ProviderSettings) throws {
-        _ = try sendRequest(IssuerRequest.remove(provider.issuer))
+        try send(RemoveProviderRequest(issuer: provider.issuer))
     }
 }
 
