@@ -16,13 +16,14 @@ package struct ApplyCapability: SimpleCapability {
     package static var limits: [LimitSection] { ApplyLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [ApplyCommand.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRoutes: [AdminRoute<Self>] {
-        [AdminRoute(ApplyRequest.self) { try await $1.answer(on: $0.node) }]
+    package static var adminRequests: [any AdminRequest.Type] {
+        [
+            DescribeNodeStateRequest.self, PlanGrantsRequest.self, CheckPatternRequest.self, ChangeGrantRequest.self,
+            ChangeRevocationRequest.self, SetManagedByRequest.self, RecordAppliedRequest.self,
+        ]
     }
 
-    private let node: NodeContext
-
-    package init(on node: NodeContext) { self.node = node }
+    package init(on node: NodeContext) {}
 
     package func makeComponents() -> [any Component] { [] }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }

@@ -44,22 +44,23 @@ struct ApplyClient {
     var isOnNode: Bool { if case .adminSocket = transport { true } else { false } }
 
     func nodeState() throws -> NodeState {
-        try JSONText.value(NodeState.self, from: try node().sendRequest(ApplyRequest.describe))
+        try node().send(DescribeNodeStateRequest())
     }
 
     func plan(_ query: GrantQuery, after changes: GrantQuery.NodeChanges = .init()) async throws -> GrantPlan {
-        let answer = try await send(PlanAccessGrants.Input(query), to: PlanAccessGrants.name) {
-            .planGrants(account: $0, query, after: changes)
+        guard case .api(let client) = transport else {
+            return try node().send(PlanGrantsRequest(account: chosenAccount(), query: query, after: changes))
         }
+        let answer = try await client.callApply(PlanAccessGrants.name, PlanAccessGrants.Input(query))
         return try JSONText.value(GrantPlan.self, from: answer)
     }
 
     func perform(_ step: Plan.Step, _ secrets: FileSecrets) async throws -> Outcome {
         switch step {
         case .grant(let change):
-            _ = try await send(change, to: ApplyAccessGrant.name) { .changeGrant(account: $0, change) }
+            try await write(change) { ChangeGrantRequest(account: $0, change: change) }
         case .revocation(let change):
-            _ = try await send(change, to: ApplyAccessGrant.name) { .changeRevocation(account: $0, change) }
+            try await write(change) { ChangeRevocationRequest(account: $0, change: change) }
         case .signIn(let change):
             guard let new = change.new?.item else { break }
             try node().enableSignIn(new.settings, clientSecret: secrets.clientSecret, new.connection)
@@ -69,7 +70,7 @@ struct ApplyClient {
         case .provider(let change):
             if let new = change.new {
                 if !change.changesOnlyOwners { try node().allow(new.item) }
-                _ = try node().sendRequest(ApplyRequest.setManagedBy(new.managedBy, .provider, name: new.item.issuer))
+                try node().send(SetManagedByRequest(files: new.managedBy, kind: .provider, name: new.item.issuer))
             } else if let old = change.old {
                 try node().remove(old.item)
             }
@@ -79,7 +80,7 @@ struct ApplyClient {
     }
 
     func record(_ update: AppliedSettings.Update) throws {
-        _ = try node().sendRequest(ApplyRequest.recordApplied(update))
+        try node().send(RecordAppliedRequest(update: update))
     }
 
     /// Looks for typos in the first new patterns, each of which costs a search. A caller who may not search, or a node
@@ -106,8 +107,7 @@ struct ApplyClient {
             return try await PatternCheck(pattern, isGranted: false).warning(asking: client)
         }
         guard let account else { return nil }
-        let answer = try node().sendRequest(ApplyRequest.checkPattern(account: account, pattern: pattern.text))
-        return try JSONText.value(ApplyRequest.PatternVerdict.self, from: answer).warning
+        return try node().send(CheckPatternRequest(account: account, pattern: pattern.text)).warning
     }
 
     private func perform(_ change: Change<ReceiverSettings>, _ secrets: FileSecrets) throws -> Outcome {
@@ -119,7 +119,7 @@ struct ApplyClient {
             let (key, warnings) = try node().add(new.item, url: secrets.urlsByReceiver[name] ?? "")
             outcome = Outcome(warnings: warnings, newWebhook: key.map { NewWebhook(name: name, signingKey: $0) })
         }
-        do { _ = try node().sendRequest(ApplyRequest.setManagedBy(new.managedBy, .receiver, name: name)) } catch {
+        do { try node().send(SetManagedByRequest(files: new.managedBy, kind: .receiver, name: name)) } catch {
             // Throwing would lose the signing key, which cannot be read again.
             guard outcome.newWebhook != nil else { throw error }
             outcome.warnings.append("the file does not manage \(new.item.label) yet (\(error)); apply it again")
@@ -127,16 +127,20 @@ struct ApplyClient {
         return outcome
     }
 
-    private func send(_ input: some Encodable, to operation: String, onNode request: (String) -> ApplyRequest)
-        async throws -> SecretBytes
-    {
-        if case .api(let client) = transport {
-            return try await client.query(operation, JSONText.bytes(input), allowsStaleRead: false, release: "0.11.0")
+    private func write<Request: AdminRequest>(_ change: some GrantWrite, onNode request: (String) -> Request)
+        async throws
+    where Request.Answer == Void {
+        switch transport {
+        case .adminSocket(let node): try node.send(request(try chosenAccount()))
+        case .api(let client): _ = try await client.callApply(ApplyAccessGrant.name, change)
         }
+    }
+
+    private func chosenAccount() throws -> String {
         guard let account else {
             throw CommandFailure("give --account, since there are several; 'conclave operator account list' shows them")
         }
-        return try node().sendRequest(request(account))
+        return account
     }
 
     private func node() throws -> AdminClient {
@@ -146,5 +150,11 @@ struct ApplyClient {
                     + "run this there with --data-dir, or add --only-grants")
         }
         return node
+    }
+}
+
+extension APIClient {
+    fileprivate func callApply(_ operation: String, _ input: some Encodable) async throws -> SecretBytes {
+        try await query(operation, JSONText.bytes(input), allowsStaleRead: false, release: "0.11.0")
     }
 }
