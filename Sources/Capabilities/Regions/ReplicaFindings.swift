@@ -152,7 +152,8 @@ struct ReplicaFindings: Sendable {
     // MARK: Replicas
 
     private func crossRegionFindings() throws -> [Finding] {
-        try store.withIndex(ReplicationGroup.self) { index, txn in
+        let formerPrimaries = try store.replicas.regions().filter(awaitsRejoin).map(\.region.name)
+        return try store.withIndex(ReplicationGroup.self) { index, txn in
             var findings: [Finding] = []
             for (group, entries) in index.entries {
                 switch group {
@@ -178,7 +179,10 @@ struct ReplicaFindings: Sendable {
                                 + "Run the command on a node of \(region). If this region is paused there, also run 'conclave region resume \(store.scope.region)'.",
                             advice: "conclave region rejoin \(store.scope.region) --data-dir ITS_DIRECTORY"))
                 case .failedRuleReplica(let region, let result):
-                    findings.append(.failedStandbyReplicas(count: entries.count, in: region, result))
+                    // A former primary follows none of this region's accounts until it has rejoined.
+                    let cause = result == .noAccount && formerPrimaries.contains(region) ? .superseded : result
+                    findings.append(
+                        .failedStandbyReplicas(count: entries.count, in: region, cause, primary: store.scope.region))
                     findings += try store.standbyKeys.findings(
                         for: result, in: region, rows: entries.lazy.map(\.key), txn)
                 case .failed:

@@ -51,6 +51,7 @@ package struct ReplicasCapability: Capability {
     let listener: RegionListener
     let contactTracker = RegionContactTracker()
     private let predecessorTracker = PredecessorTracker()
+    private let policyTracker = RefusingPolicyTracker()
 
     /// Other regions connect to the peer port, so their protocols must be known before it opens.
     package static func startEarly(_ settings: Void, on node: inout StartingNode) -> RegionListener {
@@ -98,7 +99,7 @@ package struct ReplicasCapability: Capability {
         }
         return [
             AccountReplicator(services),
-            ReadinessReporter(node: node),
+            ReadinessReporter(node: node, policyTracker: policyTracker),
             replicator,
             StandbyBackfiller(logger: node.logger),
             ReplacedParameterSweeper(logger: node.logger),
@@ -132,7 +133,12 @@ package struct ReplicasCapability: Capability {
     package func findings() async throws -> [Finding] {
         let standbyFindings = try await runBlocking { [store = node.store] in
             try store.standby.peers().flatMap { try store.standby.comparisons(with: $0, at: WallClock.now) }
-                .flatMap(\.findings) + node.certificateNameFindings()
+                .flatMap {
+                    var comparison = $0
+                    comparison.refusingPolicies = policyTracker.policies(
+                        allowingLessIn: $0.standby.region, than: $0.primary.region)
+                    return comparison.findings
+                } + node.certificateNameFindings()
         }
         return try await replicationFindings() + standbyFindings
     }

@@ -50,9 +50,10 @@ extension NodeContext {
         let all = try await replicas.replicationFindings() + statusFindings
         let thirdRegions = Set(try store.replicas.regions().map(\.region.name)).subtracting([region])
         return StatusReport(findings: all).findings.filter { finding in
-            guard findingCatalog.concernsStandby(finding), StandbyGap(rawValue: finding.code) == nil else {
-                return false
-            }
+            // A report computes the gaps and the policies itself. Too many findings would make it "not ready".
+            guard findingCatalog.concernsStandby(finding), StandbyGap(rawValue: finding.code) == nil,
+                finding.code != StandbyWarning.policyRefuses.rawValue
+            else { return false }
             let words = "\(finding.subject) \(finding.text)".split { !$0.isLetter && !$0.isNumber && $0 != "-" }
             return words.contains(region[...]) || thirdRegions.isDisjoint(with: words.map(String.init))
         }

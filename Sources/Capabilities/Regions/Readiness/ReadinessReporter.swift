@@ -6,7 +6,7 @@ internal import Standby
 internal import State
 
 /// Stores this region's ``RegionFacts`` for each region with which it has a standby rule, so that every node can answer
-/// from its state, and ``ReadinessChannel`` can send them.
+/// from its state, and ``ReadinessChannel`` can send them. Also keeps the ``RefusingPolicyTracker`` current.
 struct ReadinessReporter: LeaderTask {
     private typealias Scan = (
         at: ContinuousClock.Instant, record: StandbyRecord, result: RegionFacts.Uncovered, keys: KeyFacts?
@@ -19,12 +19,17 @@ struct ReadinessReporter: LeaderTask {
     private static let scanInterval = Duration.seconds(60)
 
     let node: NodeContext
+    let policyTracker: RefusingPolicyTracker
 
     func run(with state: StateHandle) async {
         var scans: [String: Scan] = [:]
+        defer { policyTracker.clear() }
         await PeriodicTask("check the readiness of standby regions", state, node.logger).run {
             let regions = try state.store.standby.peers()
             try await regions.attemptEach { try await storeFacts(for: $0, reusing: &scans[$0], with: state) }
+            if !regions.isEmpty {
+                try await runBlocking { [store = state.store] in _ = try policyTracker.update(from: store) }
+            }
             return regions.isEmpty ? Self.idlePollInterval : Self.pollInterval
         }
     }

@@ -12,6 +12,9 @@ internal import State
 package struct RegionalPolicy: Sendable {
     /// Names the policy at the start of a sentence.
     var name: String
+    /// Names the policy as the subject of a finding.
+    var subject: String
+    var account: AccountID
     /// Nil for a policy in IAM.
     var secretARN: String?
 }
@@ -106,24 +109,39 @@ extension StandbyKeyQueries {
                         holder.resource.hasPrefix("role" + RotationRole.path)
                         && label == "the inline policy \(RotationRole.policyName)"
                     guard !isGenerated else { continue }
-                    policies.append(
-                        RegionalPolicy(
-                            name: "In arn:\(store.scope.partition):iam::\(account):\(holder.resource), \(label)"))
+                    let subject = "arn:\(store.scope.partition):iam::\(account):\(holder.resource), \(label)"
+                    policies.append(RegionalPolicy(name: "In \(subject)", subject: subject, account: account))
                 }
             }
         }
-        guard try store.secrets.hasResourcePolicies().exist else { return policies }
+        return try policies + secretPolicies(under: rules, where: isIncluded)
+    }
+
+    /// Reads the secrets only if a policy is selected, since only their rows lead from a policy to its secret's name.
+    private func secretPolicies(under rules: [StandbyRule], where isIncluded: (Policy) -> Bool) throws
+        -> [RegionalPolicy]
+    {
+        var policies: [RegionalPolicy] = []
         try store.environment.read { txn in
-            try store.tables.secrets.raw.forEach(in: txn) { key, _ in
-                guard let record = try store.secrets.record(row: key.withUnsafeBytes { [UInt8]($0) }, in: txn),
-                    rules.contains(where: { $0.covers(record.localResource.id) }),
-                    let text = try store.open(
-                        store.tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn),
+            var secretNumbers: Set<UInt64> = []
+            try store.tables.policies.raw.forEach(in: txn) { key, _ in
+                if let number = StateKeys.number(decoding: key),
+                    let text = try store.open(store.tables.policies, key: key, in: txn),
                     let policy = try? Policy(stored: String(decoding: text, as: UTF8.self), for: .resource),
                     isIncluded(policy)
+                {
+                    secretNumbers.insert(number)
+                }
+                return .continue
+            }
+            guard !secretNumbers.isEmpty else { return }
+            try store.tables.secrets.raw.forEach(in: txn) { key, _ in
+                guard let record = try store.secrets.record(row: key.withUnsafeBytes { [UInt8]($0) }, in: txn),
+                    secretNumbers.contains(record.number), rules.contains(where: { $0.covers(record.localResource.id) })
                 else { return .continue }
                 let arn = "\(store.secrets.arn(of: record))"
-                policies.append(RegionalPolicy(name: "The policy of \(arn)", secretARN: arn))
+                policies.append(
+                    RegionalPolicy(name: "The policy of \(arn)", subject: arn, account: record.account, secretARN: arn))
                 return .continue
             }
         }

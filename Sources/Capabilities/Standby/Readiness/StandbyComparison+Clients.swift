@@ -1,6 +1,7 @@
 internal import CommandLine
 internal import Encodings
 internal import Operator
+internal import State
 
 /// Finds what would fail for clients that keep their settings after a takeover (regions.md section 7).
 extension StandbyComparison {
@@ -93,6 +94,29 @@ extension StandbyComparison {
         }
     }
 
+    private static let policyAdvice = "Write * for the region in ARNs and conditions, or name both regions."
+
+    /// The warnings of ``StandbyWarning/policyRefuses``, for `conclave status`. They are advice there, since another
+    /// statement may make up for the difference.
+    var refusalFindings: [Finding] {
+        func finding(for policy: RegionalPolicy) -> Finding {
+            Finding(
+                StandbyWarning.policyRefuses, subject: "\(policy.subject) in \(standby.region)",
+                owner: policy.secretARN.map { .secret(policy.account, arn: $0) } ?? .account(policy.account),
+                text: "The policy allows less in \(standby.region) than in \(primary.region). "
+                    + "Clients that rely on it are refused while \(standby.region) answers for \(primary.region).",
+                advice: Self.policyAdvice)
+        }
+        let byAccount = Dictionary(grouping: refusingPolicies, by: \.account).values.flatMap { policies in
+            let listed = policies.prefix(Finding.listedMax).map(finding)
+            return listed + (policies.count > listed.count ? [listed[0].overflow(policies.count - listed.count)] : [])
+        }
+        return byAccount.sorted { $0.subject < $1.subject }
+            + keyPolicyWarnings.map { $0.seen(from: localRegion) }.map {
+                Finding(StandbyWarning.policyRefuses, subject: $0.subject, text: $0.text, advice: $0.advice)
+            }
+    }
+
     private var policyWarnings: [StandbyReport.Item] {
         let difference = "less in \(standby.region) than in \(primary.region)"
         return warnings(.policyRefuses, for: refusingPolicies, "allows \(difference)")
@@ -107,9 +131,7 @@ extension StandbyComparison {
         .Item]
     {
         func item(_ text: String, resource: String? = nil) -> StandbyReport.Item {
-            var item = warning(
-                code, fixIn: standby, text,
-                "Write * for the region in ARNs and conditions, or name both regions.")
+            var item = warning(code, fixIn: standby, text, Self.policyAdvice)
             item.region = localRegion
             item.resource = resource
             return item

@@ -73,7 +73,7 @@ package struct StandbyComparison {
                     $0, severity: item.severity, subject: item.subject, text: item.text, advice: item.advice,
                     gracePeriod: .seconds(15))
             }
-        }
+        } + refusalFindings
     }
 
     /// Precedes the finding with the same code, which allows the region time to elect a leader.

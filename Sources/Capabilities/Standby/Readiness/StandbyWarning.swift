@@ -50,8 +50,12 @@ package enum StandbyWarning: String, FindingCode {
                 "The primary has a [receiver](docs/run/notifications.md), and the standby has none of that name.",
                 fix: "Run `conclave notify add` in the standby.")
         case .policyRefuses:
-            Self.checkEntry(
-                "A policy allows less in the standby, or the standby's KMS key denies calls for the primary.",
+            FindingEntry(
+                .advice, fixTouches: .production, concernsStandby: true,
+                meaning: """
+                    A policy allows less in the standby, or the standby's KMS key denies calls for the primary, so \
+                    clients may be refused after a failover. `standby check` shows it as a warning.
+                    """,
                 fix: "Write `*` for the region, or name both.")
         case .policyDeniesLess:
             Self.checkEntry(

@@ -7,7 +7,9 @@ package import State
 
 extension Finding {
     /// One finding for all of a rule's replicas that have failed for the same reason.
-    package static func failedStandbyReplicas(count: Int, in region: String, _ result: DeliveryResult) -> Finding {
+    package static func failedStandbyReplicas(
+        count: Int, in region: String, _ result: DeliveryResult, primary: String
+    ) -> Finding {
         let reason =
             switch result {
             case .noAccount: "the two regions do not share their accounts"
@@ -28,11 +30,12 @@ extension Finding {
         return Finding(
             StandbyFindingCode.standbyReplicaFailed, subject: "region \(region): \(result)",
             text: "Secrets and parameters that region \(region) lacks, because \(reason): \(count).",
-            advice: "\(remedy(for: result, in: region)). The cluster then tries again within five minutes.",
+            advice:
+                "\(remedy(for: result, in: region, primary: primary)). The cluster then tries again within five minutes.",
             gracePeriod: .seconds(8))
     }
 
-    private static func remedy(for result: DeliveryResult, in region: String) -> String {
+    private static func remedy(for result: DeliveryResult, in region: String, primary: String) -> String {
         switch result {
         case .noAccount: "Run 'conclave region accounts share' in the accounts' home, and 'follow' in the other region"
         case .tierFull: "Delete parameters of that tier in \(region)"
@@ -45,7 +48,7 @@ extension Finding {
         case .keyPendingDeletion: "Cancel the key's deletion in \(region), and enable it"
         case .keyDenied: "Allow the use of the keys in their policies"
         case .nameTaken, .overwriteDenied, .overwriteUndecided: "Delete one of each pair with the same name"
-        case .superseded: "Run 'conclave region rejoin' in \(region)"
+        case .superseded: "Run 'conclave region rejoin \(primary)' in \(region)"
         case .done, .incomplete, .detached, .takenOver: "Follow the fixes of 'conclave status' in \(region)"
         }
     }

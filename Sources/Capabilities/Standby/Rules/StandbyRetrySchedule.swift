@@ -26,6 +26,11 @@ struct StandbyRetrySchedule {
             for (group, entries) in index.entries {
                 // The outbox itself retries a change that stays pending.
                 guard case .failedRuleReplica(let region, let result) = group, !result.isRetryable else { continue }
+                // A former primary has the accounts only once it has rejoined, so the delay starts then.
+                if result == .noAccount, index.entries[.awaitingRejoin(by: region)] != nil {
+                    retries[group] = nil
+                    continue
+                }
                 var retry = retries[group] ?? Retry(dueAt: now + Self.delayMin)
                 if retry.remainingNumbers.isEmpty, retry.dueAt <= now {
                     retry.remainingNumbers = entries.compactMap { StateKeys.number(decoding: $0.key.span.bytes) }[...]

@@ -31,6 +31,34 @@ struct StandbyRuleTests {
 
     private func deliver() throws { #expect(try TestDelivery.all(from: home, to: away) != nil) }
 
+    @Test func `refusing policies are read again only after a change of a policy or a rule`() throws {
+        let tracker = RefusingPolicyTracker()
+        var now = ContinuousClock.now
+        func update() throws -> Bool {
+            now += .seconds(3_600)
+            return try tracker.update(from: home.store, at: now)
+        }
+        func putPolicy(for region: String) throws {
+            let statement = """
+                {"Effect":"Allow","Principal":"*","Action":"*","Resource":"arn:aws:secretsmanager:\(region):*:secret:*"}
+                """
+            try home.fixture.apply(
+                .putResourcePolicy(Self.secret, policy: #"{"Version":"2012-10-17","Statement":[\#(statement)]}"#))
+        }
+        var count: Int { tracker.policies(allowingLessIn: "away", than: "home").count }
+        try home.create("s", "1")
+        try putPolicy(for: "home")
+        #expect(try update() && count == 1)
+        _ = try home.put("s", "v2", value: "2")
+        #expect(try !update() && count == 1)
+
+        try putPolicy(for: "*")
+        #expect(try !tracker.update(from: home.store, at: now), "a pause follows each scan")
+        #expect(try update() && count == 0)
+        try home.fixture.apply(.standby(.addRules(region: "away", [StandbyRule(account: .nobody, prefix: "t")])))
+        #expect(try update())
+    }
+
     private func scheduleDeletion() throws -> SecretRecord.Deletion {
         try home.create("s", "1")
         try home.fixture.apply(.deleteSecret(Self.secret, .afterWindow(days: 10)))
