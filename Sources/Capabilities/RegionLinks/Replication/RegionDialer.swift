@@ -1,6 +1,6 @@
 internal import ByteCodec
 internal import ClusterIdentity
-internal import Crypto
+package import Crypto
 package import Encodings
 package import NIOCore
 internal import PeerLinks
@@ -30,6 +30,15 @@ package struct RegionDialer: Sendable {
         let peer = try await connectPreferringIncumbent()
         guard peer.remote.verdict == .accepted else { throw RegionLinkFailure.notSuccessor }
         return (peer.link, peer.greeting)
+    }
+
+    /// Sends one request outside any session, which works while the link is paused. The channel's ``ChannelAccess``
+    /// must allow that.
+    package func ask(_ kind: Delivery.Kind, _ request: SecretBytes) async throws -> [UInt8] {
+        let delivery = Delivery(session: ReadOnlyOutbox.session, kind: kind, batch: request)
+        return try await connect().link.send(.deliver, delivery.body, expecting: .delivered) {
+            Array($0.readableBytesView)
+        }
     }
 
     /// Like ``connect()``, but returns a link to a copy if no other node answers.

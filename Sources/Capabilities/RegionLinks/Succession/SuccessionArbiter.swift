@@ -19,11 +19,6 @@ struct RemoteCluster: Equatable, Sendable {
 /// Judges the sender of a greeting: gathers the ``SuccessionFacts``, and carries out their steps. The rules are the same
 /// whichever side has dialled.
 struct SuccessionArbiter: Sendable {
-    /// Allows the incumbent an election. Both timeouts are shorter than that of the greeting which waits for them.
-    private static let probeTimeout = Duration.seconds(4)
-    /// Longer than the incumbent waits before it dials again.
-    private static let challengeTimeout = Duration.seconds(6)
-
     let localCluster: LocalClusterContext
     let group: any EventLoopGroup
     let region: String
@@ -104,7 +99,9 @@ struct SuccessionArbiter: Sendable {
             case .catchUp:
                 try await localCluster.handle.catchUp()
                 isCaughtUp = true
-            case .lookForIncumbent: search = (incumbentID, try await doesIncumbentAnswer(record, timeline: incumbentID))
+            case .lookForIncumbent:
+                let probe = IncumbentProbe(localCluster: localCluster, record: record, group: group)
+                search = (incumbentID, try await probe.isAnswered(by: incumbentID, otherThan: senderID))
             case .recordTimeline:
                 if let introduction { try await propose(.recordTimeline(region: region, introduction.timeline)) }
                 return try acceptance()
@@ -178,60 +175,5 @@ struct SuccessionArbiter: Sendable {
     private func propose(_ command: SuccessionCommand) async throws {
         let outcome = try await localCluster.handle.proposeAndWait(Command(command))
         if outcome != .failed(.expired) { try outcome.throwIfRefused() }
-    }
-
-    // MARK: Looking for the incumbent
-
-    private func doesIncumbentAnswer(_ record: RegionRecord, timeline incumbentID: TimelineID?) async throws -> Bool {
-        guard !record.region.endpoints.isEmpty else { return try await isChallengeAnswered() }
-        let credential = try await localCluster.credential()
-        var probe = try localCluster.introduction(to: record)
-        probe?.claimsRegion = false
-        probe?.isProbe = true
-        let request = GreetingRequest(members: RegionMembership(), level: try store.level(), introduction: probe)
-        let runtime = localCluster.runtime
-        // A probe returns whether it has found the incumbent, and the timer returns nil.
-        let isFound = await withTaskGroup(of: Bool?.self) { tasks in
-            defer { tasks.cancelAll() }
-            for endpoint in record.region.endpoints {
-                tasks.addTask {
-                    // Error ignored: a node that cannot be reached does not answer, which is the result.
-                    guard let link = try? await runtime.connect(to: endpoint, of: record, as: credential, on: group),
-                        let response = try? await link.greet(with: request)
-                    else { return false }
-                    guard let other = response.introduction else { return incumbentID == nil }
-                    let id = other.timeline.id
-                    return other.claimsRegion && id != senderID && (incumbentID == nil || id == incumbentID)
-                }
-            }
-            tasks.addTask {
-                try? await runtime.sleep(for: Self.probeTimeout)
-                return nil
-            }
-            for _ in record.region.endpoints {
-                guard case let isIncumbent?? = await tasks.next() else { break }
-                if isIncumbent { return true }
-            }
-            return false
-        }
-        // Cancelled probes fail, which must not count as silence.
-        try Task.checkCancellation()
-        return isFound
-    }
-
-    /// Waits for a request from an incumbent that cannot be dialled. Its link may end at any node, so the challenge
-    /// goes through the log.
-    private func isChallengeAnswered() async throws -> Bool {
-        let startIndex = try store.committedIndex()
-        func isAnswered() throws -> Bool {
-            try store.replicas.succession(ofRegion: region).lastAnswerIndex > startIndex
-        }
-        try await propose(.setChallenged(region: region, true))
-        let deadline = localCluster.runtime.now + Self.challengeTimeout
-        while localCluster.runtime.now < deadline, try !isAnswered() {
-            try await localCluster.runtime.sleep(for: Outbox.pollInterval)
-        }
-        try await localCluster.handle.catchUp()
-        return try isAnswered()
     }
 }

@@ -125,7 +125,7 @@ extension RegionHandler {
         try requireSuccess(
             try await localCluster.handle.proposeAndWait(.switchOver(.endForPromotion(from: region))),
             "nothing is taken over")
-        var plan = try await promotionPlan(from: region)
+        var plan = try await uncheckedPromotionPlan(from: region)
         plan.endsSwitchOver = true
         return plan
     }

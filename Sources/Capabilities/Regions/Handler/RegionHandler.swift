@@ -139,7 +139,14 @@ package struct RegionHandler: Sendable {
 
     // MARK: Failover
 
+    /// - Throws: ``CommandFailure`` if this region must rejoin `region` instead.
     package func promotionPlan(from region: String) async throws -> PromotionPlan {
+        let plan = try await uncheckedPromotionPlan(from: region)
+        try await refusePromotionBeforeRejoin(plan, from: region)
+        return plan
+    }
+
+    func uncheckedPromotionPlan(from region: String) async throws -> PromotionPlan {
         try validateName(region)
         try await localCluster.handle.catchUp()
         var plan = try localCluster.store.replicas.promotionPlan(from: region)

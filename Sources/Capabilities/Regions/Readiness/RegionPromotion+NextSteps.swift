@@ -11,6 +11,7 @@ extension RegionPromotion {
 
     /// Lists what is left to do after a promotion, most urgent first. It never fails, since the promotion is done.
     mutating func addNextSteps(on node: NodeContext) async {
+        addRejoinWarning(on: node)
         guard !isEmpty else { return }
         let localRegion = node.store.scope.region
         let option = "--data-dir \(node.directory.path.shellQuoted)"
@@ -25,7 +26,9 @@ extension RegionPromotion {
                 "Give clients the address of this cluster, the region \(localRegion), and this CA: "
                     + "conclave cluster authority \(option)")
         }
-        steps.append("Have people sign in again, and restart the programs whose AWS SDK holds a role's session.")
+        steps.append(
+            "Have people sign in again, and restart the programs whose AWS SDK holds a role's session. "
+                + "Where the AWS CLI assumes a role, delete its cached sessions: rm -f ~/.aws/cli/cache/*.json")
         if adoptedRules?.isEmpty == false { steps += await gapSteps(on: node) }
         if replicas > 0, leavesRotationsDormant == true {
             steps.append("Once a runner runs here, resume the rotations: conclave rotation resume \(option)")

@@ -13,6 +13,7 @@ extension RegionPromotion {
     /// a warning, since it must not prevent a promotion.
     mutating func addReadiness(on node: NodeContext, handler: RegionHandler) async {
         let (store, region) = (node.store, region)
+        defer { addRejoinWarning(on: node) }
         do {
             guard try store.standby.records(.incoming).contains(where: { $0.region == region }) else { return }
             let reports = try await CheckStandby(region: region, refresh: true).answer(for: .operator, on: node).reports
@@ -34,5 +35,15 @@ extension RegionPromotion {
         } catch {
             warnings = ["What this promotion loses could not be checked: \(error)"]
         }
+    }
+
+    /// Warns if the lost region has taken over items from this one. Only a rejoin makes them replicas, which a promotion
+    /// can take.
+    mutating func addRejoinWarning(on node: NodeContext) {
+        guard (try? node.store.replicas.takenOverCountByRegion()[region])?.isEmpty == false else { return }
+        let warning =
+            "The secrets and parameters that \(region) has taken over from this region are not part of this promotion. "
+            + "To take them back with their old values, run 'conclave region rejoin \(region)' here, and promote again."
+        warnings = (warnings ?? []) + [warning]
     }
 }

@@ -3,8 +3,8 @@ internal import Crypto
 internal import Keyring
 internal import LMDB
 internal import NIOCore
-internal import RegionLinks
-internal import Replicas
+package import RegionLinks
+package import Replicas
 internal import State
 
 /// Asks a standby region whether it has taken over items for which this region is still the primary: after a node has
@@ -99,6 +99,15 @@ struct TakeoverCheckChannel: DeliveryChannel {
         }
         if hasTakenOver { return ByteBuffer(bytes: [1]) }
         return ByteBuffer(bytes: question == nil ? [0] : [0, pageOnlyMarker])
+    }
+}
+
+extension RegionDialer {
+    /// Puts one question of the ``TakeoverCheckChannel`` to the region, and stores nothing.
+    package func hasRegionTakenOver(anyOf question: TakeoverQuestion) async throws -> Bool {
+        let bytes = question.encoded
+        let request = SecretBytes(copying: bytes.span.bytes)
+        return try await ask(TakeoverCheckChannel.kind, request).first == 1
     }
 }
 

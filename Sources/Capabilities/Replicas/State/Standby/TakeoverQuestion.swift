@@ -16,6 +16,9 @@ package struct TakeoverQuestion: Equatable, Sendable {
     /// The epoch with which the asking region is the home of the accounts; nil if it does not ask about them.
     var homeEpoch: UInt32?
     var primaries: [Primary] = []
+
+    /// Whether the asking region owns nothing that the other could have taken over.
+    package var isEmpty: Bool { homeEpoch == nil && primaries.isEmpty }
 }
 
 extension TakeoverQuestion: ByteCodable {

@@ -123,11 +123,15 @@ extension RegionWorld {
         run("promote", region, in: survivor) { handler in
             // An interrupted promotion is run again (regions.md R27).
             while survivor.isRunning {
-                if let plan = try? await handler.promote(from: region) {
+                do {
+                    let plan = try await handler.promote(from: region)
                     let revived = plan.orphans.map {
                         Difference(type: "replica", name: $0, change: .deleted, effects: [.deletionReverted])
                     }
                     return self.ledger.recordPlan(revived, in: survivor, with: region)
+                } catch {
+                    // A region that must rejoin is refused. Its finding leads to the rejoin.
+                    if "\(error)".contains("has taken over from this region") { throw error }
                 }
                 try await self.scheduler.sleep(milliseconds: 200)
             }
