@@ -30,7 +30,8 @@ package struct AuditCapability: Capability, RemovalObserver {
     package static var services: [Service] {
         [
             .cloudTrail,
-            .adminQueries(SearchAuditRecords.self, GetSecretUsage.self, GetAuditCost.self, VerifyAuditTrail.self),
+            .adminQueries(SearchAuditRecords.self).servingFailover(),
+            .adminQueries(GetSecretUsage.self, GetAuditCost.self, VerifyAuditTrail.self),
         ]
     }
     package static var auditActions: [any DocumentedAuditAction] { AuditCapabilityAction.allCases }

@@ -17,7 +17,7 @@ package struct APIClient: Sendable {
         let credentials = Mutex<AccessCredentials?>(nil)
     }
 
-    package let settings: ClientSettings
+    package private(set) var settings: ClientSettings
     package var retryPolicy: RetryPolicy
     /// The time that a node has for a response. By default it is shorter if another node can take the request.
     package var responseTimeout: TimeAmount?
@@ -70,6 +70,13 @@ package struct APIClient: Sendable {
         var client = self
         client.credentialsProvider = provider
         client.onSessionReplaced = onSessionReplaced
+        return client
+    }
+
+    /// Returns a copy that signs its calls for another region, and sends them to the same nodes.
+    package func signing(for region: String) -> APIClient {
+        var client = self
+        client.settings.region = region
         return client
     }
 

@@ -239,8 +239,8 @@ package struct ClientResponse: Sendable {
     package var retryAfter: String?
     package var entityTag: String?
     package var contentRange: String?
-    /// Whether a region has answered for another one.
-    package var isFailover = false
+    /// The region that has answered, if it did so for another one.
+    package var answeringRegion: String?
     /// The client's own explanation of an error response.
     package var advice: String?
 }

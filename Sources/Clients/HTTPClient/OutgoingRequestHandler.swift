@@ -103,7 +103,7 @@ final class OutgoingRequestHandler: ChannelDuplexHandler {
                 status: status, body: body, location: headers.first(name: "location"),
                 retryAfter: headers.first(name: "retry-after"),
                 entityTag: headers.first(name: "etag"), contentRange: headers.first(name: "content-range"),
-                isFailover: headers.contains(name: "x-conclave-region")))
+                answeringRegion: headers.first(name: "x-conclave-region")))
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) { closeWithError(context, error) }

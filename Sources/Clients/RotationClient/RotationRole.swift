@@ -102,9 +102,10 @@ package struct RotationRole {
         guard !secret.contains("*"), !secret.contains("?") else { return nil }
         let answer = try await client.call("DescribeSecret") { $0.member("SecretId", secret) }
         if answer.status >= 500 { try answer.successBody() }
-        guard let arn = answer.json?["ARN"]?.text, secret == arn || secret == answer.json?["Name"]?.text else {
-            return nil
-        }
+        // After a failover, `secret` may be the former primary's ARN, and the answer has this region's.
+        guard let arn = answer.json?["ARN"]?.text,
+            secret == answer.json?["Name"]?.text || arn == ARN(secret)?.inRegion(client.settings.region)
+        else { return nil }
         return inAnyRegion(arn)
     }
 

@@ -15,7 +15,7 @@ package protocol Program: Sendable {
 
 extension Program {
     package static var schema: Schema { Schema(capabilities.map { $0.stateDescription }) }
-    package static var services: [Service] { capabilities.flatMap { $0.services } + [KernelQueries.service] }
+    package static var services: [Service] { capabilities.flatMap { $0.services } + KernelQueries.services }
 
     package static var auditActions: [any DocumentedAuditAction] {
         capabilities.flatMap { $0.auditActions } + KernelAuditAction.allCases + TrailAuditAction.allCases

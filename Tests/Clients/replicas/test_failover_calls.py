@@ -203,7 +203,7 @@ def test_writes_wait_for_the_promotion(pair):
 
 
 def test_regional_operations_and_other_signatures_are_refused(pair):
-    for action in ("kms:ListKeys", "StopReplicationToReplica", "conclave:ReceiveInvocations", "conclave:GetStatus"):
+    for action in ("kms:ListKeys", "StopReplicationToReplica", "conclave:ReceiveInvocations", "conclave:ListRegions"):
         assert error_of(pair.moved, action, {}) == NOT_SERVED
     assert error_code(pair.moved.client(service="lambda").list_functions) == NOT_SERVED
     assert error_of(signing_for(THIRD, pair.away), "ListSecrets", {}) == "InvalidSignatureException"

@@ -1,7 +1,7 @@
-import Operator
 import Testing
 
 @testable import API
+@testable import Operator
 @testable import conclave
 
 /// Every operation that accepts calls for another region must be listed here, and must limit what they reach.
@@ -10,15 +10,24 @@ struct FailoverOperationsTests {
         Set(Conclave.services.filter { $0.name == name }.flatMap(\.failoverOperations))
     }
 
+    /// The operator's other requests use the admin socket, where no call is signed for a region.
+    @Test func `of the admin queries, only status, the audit search and those about access accept failover calls`() {
+        let services = Conclave.services.filter { $0.requiredComponents.contains { $0 == AdminQueryContext.self } }
+        #expect(
+            services.flatMap(\.failoverOperations).sorted() == [
+                "DescribeSignIn", "ExplainAccess", "GetStatus", "ListSignInSessions", "SearchAuditRecords",
+            ])
+    }
+
     @Test func `only the listed operations accept failover calls`() {
         let namesByService = [
             "conclave": """
             AbandonRotation ApplyAccessGrant ApproveAccessRequest CreateAccessRequest DeleteAccessGrant
             DenyAccessRequest DescribeOwnAccess DescribeRotation DescribeRotationSchedule DescribeSignIn EditPolicyGrant
-            EndAccessRequest EndConsoleSession EndSignInSessions ExplainAccess ListAccessGrants ListAccessRequests
-            ListMissingRights ListRequestableAccess ListRequestableNames ListRotations ListSignInSessions
-            PlanAccessGrants PlanRotation PutAccessGrant RenewConsoleSession RetryRotation SearchParameters
-            SearchSecrets TestRotation WatchSecrets
+            EndAccessRequest EndConsoleSession EndSignInSessions ExplainAccess GetStatus
+            ListAccessGrants ListAccessRequests ListMissingRights ListRequestableAccess ListRequestableNames
+            ListRotations ListSignInSessions PlanAccessGrants PlanRotation PutAccessGrant RenewConsoleSession
+            RetryRotation SearchAuditRecords SearchParameters SearchSecrets TestRotation WatchSecrets
             """,
             "secretsmanager": """
             BatchGetSecretValue CancelRotateSecret CreateSecret DeleteResourcePolicy DeleteSecret DescribeSecret

@@ -11,8 +11,15 @@ internal import Telemetry
 /// Converts the filters that the user typed into an `AuditQuery`.
 extension SearchAuditRecords {
     /// - Parameter knownActions: A search for one of these operations opens only the files that contain it.
-    func makeQuery(knownActions: [String]) throws -> AuditQuery {
-        try makeQuery(resources: Self.values(secret, secrets), knownActions: knownActions)
+    func makeQuery(knownActions: [String], for viewer: Viewer = .operator) throws -> AuditQuery {
+        var resources = try Self.values(secret, secrets)
+        // A failover call knows its items by the other region's ARNs, but the records have this region's.
+        if let (answering, other) = viewer.failoverRegions {
+            for service in ["secretsmanager", "ssm"] {
+                resources = resources.map { $0.replacing(":\(service):\(other):", with: ":\(service):\(answering):") }
+            }
+        }
+        return try makeQuery(resources: resources, knownActions: knownActions)
     }
 
     /// - Parameter period: The query whose times are resolved already.

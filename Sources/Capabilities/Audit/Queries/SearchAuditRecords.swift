@@ -7,6 +7,9 @@ internal import State
 
 /// Searches the audit records of all nodes, for `conclave audit search`, `tail` and `export`. The filters match those
 /// commands' options.
+///
+/// A failover call gets the records of the same local call, also those about names that it does not reach: a trail
+/// that omitted some would pass for evidence that nothing has happened.
 package struct SearchAuditRecords: TrailAdminQuery {
     enum Order: String, Codable, Sendable {
         case newest
@@ -25,6 +28,9 @@ package struct SearchAuditRecords: TrailAdminQuery {
         /// If the search hides the console's lookups: how many this page omits.
         var hidden: Int?
         var gaps = TrailGaps()
+        /// Set only for a failover call: the region whose records these are, and the one that the call was signed for.
+        var answeringRegion: String?
+        var failoverRegion: String?
         package var nextToken: String?
         /// True for an ``Order/follow`` page without new records. Such a call is not audited, or each poll would
         /// produce a record for the next one.
@@ -113,7 +119,7 @@ package struct SearchAuditRecords: TrailAdminQuery {
         let order = order ?? .newest
         let limit = limit ?? 100
         try validate(limit: limit, order: order)
-        var query = try makeQuery(knownActions: client.trailSetting?.actions ?? [])
+        var query = try makeQuery(knownActions: client.trailSetting?.actions ?? [], for: viewer)
         if let account = viewer.onlyAccount { query.require(account.description, in: .account) }
         var cursor = try nextToken.map(Cursor.init) ?? Cursor(since: query.since, until: query.until)
         // Intervals need a start time, which a token from a search without `since` does not have.
@@ -125,6 +131,14 @@ package struct SearchAuditRecords: TrailAdminQuery {
         var client = client
         var page = Answer()
         if nextToken == nil { page.gaps.notes = client.notices }
+        if let (answering, other) = viewer.failoverRegions {
+            page.answeringRegion = answering
+            page.failoverRegion = other
+            if nextToken == nil {
+                page.gaps.notes.insert(
+                    "Region \(answering) answers for \(other). These are the records of \(answering).", at: 0)
+            }
+        }
         if nextToken == nil, includeInterruptions ?? (since != nil && order != .follow) {
             try await page.gaps.addInterruptions(since: query.since, until: query.until, of: client, for: viewer)
         }

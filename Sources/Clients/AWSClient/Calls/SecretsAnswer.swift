@@ -12,15 +12,15 @@ package struct SecretsAnswer: Sendable {
     package let status: Int
     /// The parsed body, or nil if it is not JSON.
     package let json: JSONValue?
-    /// Whether a region has answered for another one.
-    package let isFailover: Bool
+    /// The region that has answered, if it did so for another one.
+    package let answeringRegion: String?
     private let advice: String?
 
     /// - Parameter hasParameters: Whether `Value` members hold parameter values, which are secret, rather than tag
     ///   values.
     package init(_ answer: ClientResponse, hasParameters: Bool = false) {
         status = answer.status
-        isFailover = answer.isFailover
+        answeringRegion = answer.answeringRegion
         advice = answer.advice
         var limits = JSONLimits()
         limits.values = Self.jsonValuesMax
@@ -31,6 +31,9 @@ package struct SecretsAnswer: Sendable {
     init(_ answer: ClientResponse, to operation: String, of service: String) {
         self.init(answer, hasParameters: service == ParameterEntry.service && operation.hasPrefix("GetParameter"))
     }
+
+    /// Whether a region has answered for another one.
+    package var isFailover: Bool { answeringRegion != nil }
 
     /// The error code, if the response is an error.
     package var code: String? { json?["__type"]?.text.map { String($0.split(separator: "#").last ?? "") } }

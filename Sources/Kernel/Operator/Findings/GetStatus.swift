@@ -60,6 +60,8 @@ struct GetStatus: AdminQuery {
         }
         if !viewer.canSeeCluster { visibleFindings += Self.uncheckedWarning(for: report.findings) }
         var answer = StatusReport(cluster: viewer.canSeeCluster ? report.cluster : nil, findings: visibleFindings)
+        answer.answeringRegion = viewer.failoverRegions?.answering
+        answer.failoverRegion = viewer.failoverRegions?.other
         if !viewer.canSeeCluster {
             answer.notice = Viewer.restrictedViewNotice
         } else if hasHiddenFindings {

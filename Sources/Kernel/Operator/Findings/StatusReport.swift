@@ -37,6 +37,9 @@ package struct StatusReport: Codable, Sendable {
     package var findings: [Finding]
     /// Tells the caller that some data is hidden.
     package var notice: String?
+    /// Set only for a failover call: the region that the report is about, and the one that the call was signed for.
+    var answeringRegion: String?
+    var failoverRegion: String?
 
     package init(cluster: Summary? = nil, findings: [Finding]) {
         self.cluster = cluster
@@ -69,6 +72,10 @@ package struct StatusReport: Codable, Sendable {
 
     func text(catalog: FindingCatalog) -> ColouredText {
         var text: ColouredText = ""
+        if let answeringRegion, let failoverRegion {
+            text +=
+                "Region \(answeringRegion) answers for \(failoverRegion). This is the status of \(answeringRegion).\n"
+        }
         if let cluster {
             let leader = cluster.leader.map { "node \($0) leads" } ?? "no node leads"
             let nodes = cluster.nodes == 1 ? "node answers" : "nodes answer"
@@ -92,7 +99,10 @@ package struct StatusReport: Codable, Sendable {
                 "Run a fix with ITS_DIRECTORY on the node concerned. With the package, use sudo and omit --data-dir."
             text += "\n\(LineWrapping.wrap(hint))\n"
         }
-        if let notice { text += "\n\(LineWrapping.wrap(notice))\n" }
+        if let notice {
+            let hint = answeringRegion.map { " For the items that only \($0) has, add --region \($0)." } ?? ""
+            text += "\n\(LineWrapping.wrap(notice + hint))\n"
+        }
         return text
     }
 

@@ -3,7 +3,9 @@ internal import CommandLine
 
 /// The kernel's admin queries. On the admin socket, each is sent as the request that older nodes know.
 package enum KernelQueries {
-    package static let service = Service.adminQueries(GetStatus.self, GetClusterStatus.self)
+    package static let services: [Service] = [
+        .adminQueries(GetStatus.self).servingFailover(), .adminQueries(GetClusterStatus.self),
+    ]
 }
 
 /// Returns the data of `conclave cluster status`. Its permission reveals as much as that of DescribeCluster.

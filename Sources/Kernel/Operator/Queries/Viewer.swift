@@ -24,6 +24,11 @@ package struct Viewer: Sendable {
     /// The only account whose data the viewer sees; nil if the viewer sees all accounts.
     package var onlyAccount: AccountID? { canSeeCluster ? nil : account }
 
+    /// The two regions of a failover call; nil for any other.
+    package var failoverRegions: (answering: String, other: String)? {
+        call.flatMap { call in call.failover.map { (call.region, $0.region.name) } }
+    }
+
     package func canSee(_ account: AccountID) -> Bool { canSeeCluster || account == self.account }
 
     /// Throws unless the viewer may see the whole cluster.
@@ -58,8 +63,10 @@ package struct Viewer: Sendable {
     }
 
     /// Whether the viewer's own policies allow describing every resource of the same type as the first of `arns`.
-    /// Always true for the operator and for root; otherwise false if `arns` is empty.
+    /// Always false for a failover call, which reaches only some. Otherwise true for the operator and for root, and
+    /// false if `arns` is empty.
     func canDescribeAll(like arns: [String]) -> Bool {
+        guard failoverRegions == nil else { return false }
         guard let call, !call.principal.isRoot else { return true }
         guard let arn = arns.first, let describePermission = Self.permission(toDescribe: arn, call),
             let permissions = try? call.services.authorizer.permissions(of: call),

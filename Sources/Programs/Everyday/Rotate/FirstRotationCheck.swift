@@ -27,9 +27,11 @@ struct FirstRotationCheck {
 
     let secret: SecretMetadata
     let client: APIClient
+    /// See ``RotationSetup/functionClient``.
+    let functionClient: APIClient
 
     func run(function: String, until deadline: ContinuousClock.Instant) async throws -> Outcome {
-        let handler = try await client.configuration(ofFunction: function)?.json?["Handler"]?.text
+        let handler = try await functionClient.configuration(ofFunction: function)?.json?["Handler"]?.text
         guard let kind = handler.flatMap(BuiltInFunction.init(handler:)),
             kind != .generated, kind != .url
         else { return .notNeeded }

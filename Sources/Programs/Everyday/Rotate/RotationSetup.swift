@@ -22,6 +22,9 @@ struct RotationSetup {
         "For a personal login, add --every 1d, and --function with a function of the kind postgresql-personal-user or "
         + "mysql-personal-user; see 'conclave function create --help'."
 
+    /// Signs for the region that has the secret's functions. After a failover that is the one that answers, which
+    /// refuses Lambda calls for the former primary. Calls about the secret stay failover calls, with their limits.
+    let functionClient: APIClient
     private let metadata: SecretMetadata
     private let member: String?
     private let options: LoginOptions
@@ -33,11 +36,13 @@ struct RotationSetup {
     private var hasOptions: Bool { options.isGiven || member != nil }
     private var presentFunction: String? { metadata.json["RotationLambdaARN"]?.text }
 
+    /// - Parameter answeringRegion: Set if that region answers for the secret in place of the client's own.
     init(
         _ metadata: SecretMetadata, member: String?, _ options: LoginOptions,
         _ confirmation: Confirmation<PlainConsent>,
-        format: OutputFormat, client: SingleSecretClient
+        format: OutputFormat, client: SingleSecretClient, answeringRegion: String?
     ) {
+        functionClient = answeringRegion.map(client.client.signing(for:)) ?? client.client
         self.metadata = metadata
         self.member = member
         self.options = options
@@ -53,14 +58,15 @@ struct RotationSetup {
     mutating func chooseFunction(named name: String?) async throws -> Function? {
         if let name {
             guard !name.hasPrefix("arn:"), let arn = ARN(metadata.arn) else { return Function(arn: name) }
-            return Function(arn: "arn:\(arn.partition):lambda:\(arn.region):\(arn.account):function:\(name)")
+            let region = functionClient.settings.region
+            return Function(arn: "arn:\(arn.partition):lambda:\(region):\(arn.account):function:\(name)")
         }
         guard !metadata.isDeleted, !metadata.isReplica else { return nil }
         guard !hasOptions else { return try await follow(try await requirePlan()) }
         guard let presentFunction else { return try await chooseFirstFunction() }
         // A plan reads the value, so a plain rotation makes none unless its function has a shape to keep up with, or is gone.
         if !confirmation.hasConsentFlag, !confirmation.isDryRun {
-            let answer = try await client.configuration(ofFunction: presentFunction)
+            let answer = try await functionClient.configuration(ofFunction: presentFunction)
             guard
                 answer?.status == 404 || answer?.json.map(FunctionView.init)?.variables[LoginShape.formVariable] != nil
             else { return nil }
@@ -167,7 +173,7 @@ struct RotationSetup {
     }
 
     private func register(_ function: NewFunction) async throws -> FunctionView {
-        do { return try await function.createOrComplete(using: client) } catch let error as ClientFailure
+        do { return try await function.createOrComplete(using: functionClient) } catch let error as ClientFailure
             where error.code?.hasPrefix("AccessDenied") == true
         {
             throw CommandFailure(
@@ -183,8 +189,9 @@ struct RotationSetup {
     /// - Throws: If the check has failed. A function that this command has registered is then removed.
     func checkLogin(with function: Function, _ timeoutSeconds: Int) async throws -> FirstRotationCheck.Outcome {
         guard presentFunction == nil || function.plan != nil else { return .notNeeded }
-        let outcome = try await FirstRotationCheck(secret: metadata, client: client).run(
-            function: function.arn, until: .now + .seconds(timeoutSeconds))
+        let outcome = try await FirstRotationCheck(secret: metadata, client: client, functionClient: functionClient)
+            .run(
+                function: function.arn, until: .now + .seconds(timeoutSeconds))
         var hint = ""
         let cause: String
         switch outcome {
@@ -237,7 +244,7 @@ struct RotationSetup {
         let description = try await client.call("DescribeSecret") { $0.member("SecretId", metadata.arn) }.successBody()
         guard description["RotationLambdaARN"]?.text.flatMap({ ARN($0) })?.resourceFields.dropFirst().first != function
         else { return false }
-        try await NewFunction(name: function, handler: "", rotating: [], reading: []).remove(using: client)
+        try await NewFunction(name: function, handler: "", rotating: [], reading: []).remove(using: functionClient)
         return true
     }
 }

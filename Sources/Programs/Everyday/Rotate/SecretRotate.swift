@@ -71,8 +71,11 @@ struct SecretRotate: AsyncParsableCommand {
         let member =
             reference == ValueReference(id: reference.source.id, member: reference.member) ? reference.member : nil
         var client = try SingleSecretClient(member == nil ? secret : reference.source.id, options)
-        let metadata = SecretMetadata(try await client.call("DescribeSecret"))
-        var setup = RotationSetup(metadata, member: member, login, confirmation, format: options.format, client: client)
+        let described = try await client.send("DescribeSecret")
+        let metadata = SecretMetadata(try await client.checkResponse(described))
+        var setup = RotationSetup(
+            metadata, member: member, login, confirmation, format: options.format, client: client,
+            answeringRegion: described.answeringRegion)
         let function = try await setup.chooseFunction(named: function)
         guard !confirmation.isDryRun else { return FileHandles.printToStandardError("Nothing was changed.") }
         var timeoutSeconds = timeout ?? RotationWaiter.defaultTimeoutSeconds
@@ -84,7 +87,7 @@ struct SecretRotate: AsyncParsableCommand {
         }
         let waiter = try await RotationWaiter(secret: client.id, client: client.client)
         Interruption.startDeferring()
-        let token = try await start(with: function?.arn, schedule, &client)
+        let token = try await start(with: function?.arn, schedule, &client, functionClient: setup.functionClient)
         do {
             let notes = try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) {
                 Interruption.isRequested
@@ -110,9 +113,9 @@ struct SecretRotate: AsyncParsableCommand {
     }
 
     /// Returns the rotation's token.
-    private func start(with function: String?, _ schedule: Schedule?, _ secret: inout SingleSecretClient) async throws
-        -> String
-    {
+    private func start(
+        with function: String?, _ schedule: Schedule?, _ secret: inout SingleSecretClient, functionClient: APIClient
+    ) async throws -> String {
         let (client, id) = (secret.client, secret.id)
         func rotate(to version: String) async throws -> SecretsAnswer {
             // The token makes it safe to repeat the request.
@@ -134,7 +137,7 @@ struct SecretRotate: AsyncParsableCommand {
         if let function, answer.code == SingleSecretClient.accessDeniedCode,
             try await !client.lacksPermission("secretsmanager:RotateSecret", on: id)
         {
-            let lookup = try? await client.lambda(.GET, "/\(function.percentEncoded)/configuration")
+            let lookup = try? await functionClient.lambda(.GET, "/\(function.percentEncoded)/configuration")
             guard lookup?.status != 404 else {
                 throw CommandFailure("there is no function '\(function)'; 'conclave function list' shows the functions")
             }
