@@ -10,6 +10,7 @@ package enum ReplicasFindingCode: String, FindingCode {
     case regionPaused = "region-paused"
     case regionAccountsWithoutHome = "region-accounts-without-home"
     case regionAccountTooLarge = "region-account-too-large"
+    case failoverCallsRefused = "failover-calls-refused"
     case replicaFailed = "replica-failed"
     case accountReplicaFailed = "account-replica-failed"
 
@@ -74,6 +75,15 @@ package enum ReplicasFindingCode: String, FindingCode {
                     Delete users, roles or policies in the home region. Then run `conclave region accounts replace \
                     ACCOUNT` here.
                     """)
+        case .failoverCallsRefused:
+            FindingEntry(
+                .warning, fixTouches: .production, concernsStandby: false,
+                meaning: """
+                    In the last five minutes, this region has refused [calls for another \
+                    region](docs/reference/failover.md#refused-calls) that had a valid signature. Critical if it has \
+                    taken over from that region, or has served those clients before.
+                    """,
+                fix: "Follow the finding until it ends, or set the clients to this region.")
         case .replicaFailed:
             FindingEntry(
                 .warning, fixTouches: .production, concernsStandby: true,

@@ -59,6 +59,7 @@ struct ShippedSchemaTests {
                 (TimelineCommand.self, [50]),
                 (SuccessionCommand.self, [51]),
                 (ComparisonCommand.self, [52]),
+                (StandInCommand.self, [60]),
                 (ResumeCommand.self, [54]),
                 (ReturnedMembersCommand.self, [57]),
                 (PutLoginHolders.self, [58]),

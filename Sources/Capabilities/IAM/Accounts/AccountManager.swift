@@ -133,7 +133,9 @@ package struct AccountManager: Sendable {
         guard case .failed(let failure) = outcome else { return }
         if failure == .accountNotFound { throw .noAccount(account) }
         if let home = services.state.store.homeCluster(namedBy: failure) {
-            throw CommandFailure("region \(home) is home to the account \(account); change it there")
+            throw CommandFailure(
+                "region \(home) is home to the account \(account); change it there, "
+                    + "or if it is lost, stop its nodes and first run 'conclave region promote --from \(home)' here")
         }
         throw CommandFailure("the cluster refused the change: \(failure)")
     }

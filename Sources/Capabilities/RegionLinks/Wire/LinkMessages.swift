@@ -170,6 +170,8 @@ package struct Delivery {
         case checkpoint = 62
         /// See ``TrailChannel``. Since `FeatureLevel.v0_13`.
         case trail = 63
+        /// See ``FailoverClientsChannel``. Since `FeatureLevel.v0_13`.
+        case failoverClients = 64
     }
 
     var session: UInt64

@@ -15,6 +15,7 @@ package enum ReplicasState {
         KeyReport.self,
         ComparisonRecord.self, StoredComparisonPage.self, DeliveryCheckpoint.self, ResumeHold.self, RecoveryMark.self,
         StoredHome.self, AccountSyncState.self, StoredPendingAccount.self, StoredRevocation.self, StagedIdentity.self,
+        FailoverClients.self, StandInRecord.self,
     ]
 
     /// The rows that let revocations and deletions survive a takeover or a restore.
@@ -29,8 +30,10 @@ package enum ReplicasState {
         -> StateDescription
     {
         StateDescription(
-            commands: [RegionCommand.self, AccountReplicaCommand.self, StandbyCommand.self, SuccessionCommand.self]
-                + commands,
+            commands: [
+                RegionCommand.self, AccountReplicaCommand.self, StandbyCommand.self, SuccessionCommand.self,
+                StandInCommand.self,
+            ] + commands,
             answers: [RegionAnswer.self],
             refusals: [RegionFailure.self, StandbyFailure.self, SwitchOverFailure.self],
             tables: [.regions, .replication, .deliveries], rows: Self.rows + recoveryRows + rows,

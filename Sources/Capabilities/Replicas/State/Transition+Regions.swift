@@ -140,13 +140,20 @@ extension Transition {
         }
         try deleteAll(DeliveryRow.all(to: name), in: &txn)
         try delete(RegionRecord.key(of: name), in: &txn)
+        try forgetCluster(of: name, in: &txn)
+        try stopSharingAccounts(with: name, in: &txn)
+        try setStandIn(.removed, of: name, in: &txn)
+        return .done
+    }
+
+    /// Deletes the rules between the two regions, and what this one knows about the other's cluster.
+    mutating func forgetCluster(of name: String, in txn: inout WriteTransaction) throws {
         try delete(RegionLevel.key(of: name), in: &txn)
         try removeStandbyRows(of: name, in: &txn)
         try endSwitchOvers(with: name, in: &txn)
         try delete(RegionSuccession.key(of: name), in: &txn)
         try removeResumeHold(of: name, in: &txn)
-        try stopSharingAccounts(with: name, in: &txn)
-        return .done
+        if mutation.level >= .v0_13 { try delete(FailoverClients.key(servedBy: .remote, of: name), in: &txn) }
     }
 
     private mutating func beginPromotion(from name: String, epoch: UInt32, in txn: inout WriteTransaction) throws
@@ -157,6 +164,7 @@ extension Transition {
         // Without a session to yield to, the former primary learns of the promotion as soon as it starts.
         if mutation.level >= .v0_12 { try endSession(of: name, in: &txn) }
         try stopExpectingClaims(from: name, in: &txn)
+        try setStandIn(nil, of: name, in: &txn)
         try takeOverAccounts(from: name, promotionEpoch: epoch, in: &txn)
         try adoptStandbyRules(of: name, in: &txn)
         if mutation.level >= .v0_13 { try notifyObservers(.promoted, in: &txn) }

@@ -9,6 +9,7 @@ extension Call {
         state.audit?.add { $0.add(signedRegion: name, failoverRegion: name) }
         guard let context = try FailoverContext(region: name, account: account, isSignedForRegion: true, services)
         else {
+            noteFailoverRefused(for: name)
             throw .regionNotServed(
                 name, by: region, "The account \(account) is not shared with",
                 advice: "Set the client's region to \(region)"

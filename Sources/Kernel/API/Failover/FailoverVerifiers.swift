@@ -11,25 +11,36 @@ final class FailoverVerifiers: Sendable {
     /// - Parameter failure: The local verifier's refusal. It stands unless the request is for a failover region.
     func verify(
         _ request: borrowing HTTPRequest, for endpoint: Endpoint, after failure: AuthenticationFailure,
-        at now: Timestamp, in store: StateStore
+        at now: Timestamp, _ services: Services
     ) throws(Refusal) -> (principal: Principal, region: String) {
         guard failure.isRegionWrong else { throw .unauthenticated(failure) }
         let regions: [FailoverRegion]
-        do throws(APIError) { regions = try store.runQuery { try $0.failoverRegions() } } catch {
+        do throws(APIError) { regions = try services.state.store.runQuery { try $0.failoverRegions() } } catch {
             throw .refused(error)
         }
         for region in regions {
-            let verifier = verifier(for: endpoint, in: region.name)
             do throws(AuthenticationFailure) {
-                let principal = try request.withBytes { bytes throws(AuthenticationFailure) in
-                    try verifier.verify(request.layout, in: bytes, now: now.millisecondsSince1970)
-                }
-                return (principal, region.name)
+                return (try signer(of: request, for: endpoint, in: region.name, at: now), region.name)
             } catch {
                 guard error.isRegionWrong else { throw .unauthenticated(error) }
             }
         }
+        // The answer is the same whether or not this signature is valid. Only the operator learns that it is.
+        for region in (try? services.failoverObserver?.partnerRegions()) ?? [] {
+            let principal = try? signer(of: request, for: endpoint, in: region, at: now)
+            guard let call = FailoverCall(for: region, by: principal, from: request.remoteAddress) else { continue }
+            services.failoverObserver?.noteRefused(call, item: nil)
+        }
         throw .unauthenticated(failure)
+    }
+
+    private func signer(of request: borrowing HTTPRequest, for endpoint: Endpoint, in region: String, at now: Timestamp)
+        throws(AuthenticationFailure) -> Principal
+    {
+        let verifier = verifier(for: endpoint, in: region)
+        return try request.withBytes { bytes throws(AuthenticationFailure) in
+            try verifier.verify(request.layout, in: bytes, now: now.millisecondsSince1970)
+        }
     }
 
     private func verifier(for endpoint: Endpoint, in region: String) -> RequestVerifier {

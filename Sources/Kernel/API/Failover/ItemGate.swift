@@ -116,7 +116,10 @@ extension Call {
         guard let call, let failover = call.failover else { return }
         let coverage = try failover.coverage(of: item)
         let isWrite = !call.endpoint.operation.isAuditedAsRead
-        if let refusal = failover.refusal(of: item, coverage, isWrite: isWrite) { throw refusal }
+        if let refusal = failover.refusal(of: item, coverage, isWrite: isWrite) {
+            call.noteFailoverRefused(for: failover.region.name, item: (item, coverage))
+            throw refusal
+        }
         if case .replicated(let isReplica) = coverage, call.exchange?.isFromReplica != true {
             call.exchange?.isFromReplica = isReplica
         }

@@ -35,7 +35,9 @@ extension APIError {
     package static func accountIsReadOnly(homeRegion: String) -> APIError {
         APIError(
             .identity(.invalidInput),
-            "The identities of this account are read-only here. Call must be made in its home region, \(homeRegion).")
+            "The identities of this account are read-only here. Call must be made in its home region, \(homeRegion). "
+                + "If that region is lost, have the operator stop its nodes and run "
+                + "'conclave region promote --from \(homeRegion)' here, and then repeat the call.")
     }
 
     /// The state is damaged. Clients retry, and reach another node, or this one after its repair.

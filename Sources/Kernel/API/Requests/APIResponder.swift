@@ -140,7 +140,7 @@ package final class APIResponder: Responder {
                 try endpoint.verifier.verify(request.layout, in: bytes, now: now.millisecondsSince1970)
             }
         } catch {
-            let signer = try failoverVerifiers.verify(request, for: endpoint, after: error, at: now, in: store)
+            let signer = try failoverVerifiers.verify(request, for: endpoint, after: error, at: now, services)
             principal = signer.principal
             exchange.signedRegion = signer.region
         }
@@ -297,6 +297,7 @@ package final class APIResponder: Responder {
         response.owner = exchange
         if let failover = exchange.failover {
             response.headers += failover.responseHeaders(isFromReplica: exchange.isFromReplica)
+            if error == nil { services.noteServed(exchange, as: failover) }
         }
         if let staleRead = exchange.staleRead { response.headers.append(staleRead.header) }
         updateMetrics(exchange, status: response.status, error: error)

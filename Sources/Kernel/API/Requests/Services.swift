@@ -18,6 +18,7 @@ package final class Services: Sendable {
     package let quota: RequestQuota
     let longPollQuota: RequestQuota
     let lastUseRecorder: LastUseRecorder
+    let failoverObserver: (any FailoverObserver)?
     /// Nil on a node without an audit trail.
     package let recorder: CallRecorder?
     /// The `short-schedules` setting: whether schedules and waiting periods may be shorter than AWS allows, for
@@ -45,6 +46,7 @@ package final class Services: Sendable {
         self.state = state
         self.offeredServices = offeredServices
         recorder = state.components(of: CallRecorder.self).first
+        failoverObserver = state.components(of: (any FailoverObserver).self).first
         self.allowsShortSchedules = allowsShortSchedules
         self.clock = clock
         stateHandle = StateHandle(store: state.store, log: state.log, visibility: state.applier, clock: clock)

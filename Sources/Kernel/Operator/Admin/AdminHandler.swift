@@ -106,7 +106,7 @@ package struct AdminHandler: Sendable {
 
 extension CommandFailure {
     /// Whether the node does not know the request. Released nodes say so only by this text, so it must not change.
-    var isUnknownRequest: Bool { description == AdminHandler.Response.unknownRequest.error }
+    package var isUnknownRequest: Bool { description == AdminHandler.Response.unknownRequest.error }
 }
 
 extension AdminHandler.Response {

@@ -94,9 +94,27 @@ extension StandbyQueries {
         let incoming = try record(.incoming, of: region, in: txn)
         let outgoing = try record(.outgoing, of: region, in: txn)
         guard !incoming.rules.isEmpty || !outgoing.rules.isEmpty else { return nil }
-        let hasHandedOver = home.region == region || !outgoing.handedOverRules.isEmpty
-        let isPromoted = try !hasHandedOver && store.replicas.region(region, in: txn)?.lastPromotion != nil
+        let isPromoted = try isPromoted(from: region, home, outgoing, in: txn)
+        if isPromoted, outgoing.rules.isEmpty, try standInKind(of: region, in: txn) == .ended { return nil }
         return Rules(incoming: incoming, outgoing: outgoing, isPromoted: isPromoted)
+    }
+
+    /// Whether this region has taken over from the other, and has not handed the roles back.
+    package func isPromoted(from region: String) throws -> Bool {
+        try store.environment.read { txn in try isPromoted(from: region, in: txn) }
+    }
+
+    func isPromoted(from region: String, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+        try isPromoted(
+            from: region, store.sharedAccounts.home(in: txn), record(.outgoing, of: region, in: txn), in: txn)
+    }
+
+    private func isPromoted(
+        from region: String, _ home: AccountsHome?, _ outgoing: StandbyRecord,
+        in txn: borrowing some Transaction & ~Copyable
+    ) throws -> Bool {
+        let hasHandedOver = home?.region == region || !outgoing.handedOverRules.isEmpty
+        return try !hasHandedOver && store.replicas.region(region, in: txn)?.lastPromotion != nil
     }
 
     /// A home that was taken over still counts, so that it tells its callers to try the next endpoint.

@@ -20,6 +20,9 @@ extension Transition {
             }
             record.rules.removeAll { rules.isEmpty || rules.contains($0) }
             record.handedOverRules.removeAll(where: rules.contains)
+            if record.rules.isEmpty, try store.standby.hasTakenPlace(of: region, in: txn) {
+                try setStandIn(.ended, of: region, in: &txn)
+            }
             try save(record, .outgoing, in: &txn)
         case .backfill(let region): try backfill(region, in: &txn)
         case .storeIncomingRules(let region, let session, let rules):
@@ -82,6 +85,11 @@ extension Transition {
     ) throws {
         var record = try store.standby.record(.outgoing, of: region, in: txn)
         guard !record.rules.isEmpty else { return }
+        if try store.replicas.region(region, in: txn)?.lastPromotion == nil,
+            try store.standby.standInKind(of: region, in: txn) == nil
+        {
+            try setStandIn(.firstPrimary, of: region, in: &txn)
+        }
         record.handedOverRules = record.rules.filter { record.handedOverRules.contains($0) || isAdopted($0) }
         try save(record, .outgoing, in: &txn)
     }
@@ -117,7 +125,7 @@ extension Transition {
     }
 
     /// Deletes the row if the record has no rules.
-    private mutating func save(
+    mutating func save(
         _ record: StandbyRecord, _ direction: StandbyRecord.Direction, in txn: inout WriteTransaction
     ) throws {
         let key = StandbyRecord.key(direction, of: record.region)

@@ -28,6 +28,9 @@ extension LogGenerator {
         try propose(60, .setMembers(RegionMembership(activeNodeIDs: [NodeID(1)], lastRemovalAt: now), region: name))
         try propose(50, .setHistoryID(of: name, to: random.next()))
         try propose(50, .beginPromotion(from: name, number: number(1...5)))
+        let successor = Region(name: name, clusterID: uniqueName(), caPEM: "CA", endpoints: endpoints())
+        try proposer(of: StandInCommand.self)(
+            40, .replaceCluster(successor, ConfiguredEndpoints(), lostClusterID: region(name).clusterID))
         try propose(40, .setPaused(true, region: name))
         let trusted = Digest(ofBundle: try region(name).caPEM)
         try proposer(of: ClusterCommand.self)(

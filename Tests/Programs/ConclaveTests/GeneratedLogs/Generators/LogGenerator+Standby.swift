@@ -45,6 +45,11 @@ extension LogGenerator {
         try proposeKeys(70, .requeue(region: peer, resourceNumbers: numbers))
         try submit(Command(ReadinessCommand(region: peer, session: maybe(session(of: peer)), json: Array("{}".utf8))))
 
+        let proposeStandIn = proposer(of: StandInCommand.self)
+        let clients = FailoverClients([FailoverClient(arn: commonName(), address: "192.0.2.1", lastCallAt: now)])
+        try proposeStandIn(70, .addClients(region: peer, clients))
+        try proposeStandIn(70, .storeRemoteClients(region: peer, session: session(of: peer), clients))
+
         let proposeComparison = proposer(of: ComparisonCommand.self)
         let purpose = pick(ComparisonPurpose.allCases)
         let changes: [Difference.Change] = [
