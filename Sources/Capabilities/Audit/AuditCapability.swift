@@ -39,20 +39,12 @@ package struct AuditCapability: Capability, RemovalObserver {
     package static var limits: [LimitSection] { AuditLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [AuditCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRoutes: [AdminRoute<Self>] {
+    package static var adminRequests: [any AdminRequest.Type] {
         [
-            AdminRoute(AuditRequest.self) { try await $0.handler.answer($1) },
-            AdminRoute(RegionGapRequest.self) {
-                let client = try await AuditClient(inProcess: $0.node, isLaterPage: true)
-                return AdminHandler.Response(json: try await client.regionGaps(for: $1.question))
-            },
-            AdminRoute(TrailSetting.Request.self) { capability, _ in
-                AdminHandler.Response(json: try TrailSetting(on: capability.node))
-            },
-            AdminRoute(RepairRequest.self) { try await FileRepair(copier: $0.handler.copier).answer($1) },
-            AdminRoute(SwitchRequest.self) {
-                try await SwitchHandler(node: $0.node, switchMonitor: $0.audit?.switchMonitor).answer($1)
-            },
+            GetAuditOverviewRequest.self, ListSecretSummariesRequest.self, ListParameterSummariesRequest.self,
+            ReadTrailRequest.self, FindRegionGapsRequest.self, GetTrailSettingRequest.self,
+            BeginAuditRepairRequest.self, RebuildAuditFileRequest.self, AcceptAuditLossRequest.self,
+            SetAuditSwitchRequest.self, AwaitAuditSwitchRequest.self,
         ]
     }
 
@@ -60,6 +52,7 @@ package struct AuditCapability: Capability, RemovalObserver {
     let handler: AuditHandler
     /// Nil on a node without a trail.
     private let audit: NodeAudit?
+    var switchMonitor: AuditSwitchMonitor? { audit?.switchMonitor }
 
     package static func readSettings(from source: SettingsSource, _ shared: inout SharedSettings) throws(CommandFailure)
         -> Settings

@@ -33,17 +33,15 @@ package struct AuditClient: ClusterTrails {
 
     /// Connects over the admin socket, and records the command in the audit trail.
     init(socket node: AdminClient, command: String) async throws {
-        let setting = try? JSONText.value(
-            TrailSetting.self, from: try node.sendRequest(TrailSetting.Request.trailSetting))
-        let overview = try JSONDecoder().decode(
-            AuditOverview.self, from: try await Self.fetchJSON(.overview(command: command), .socket(node)))
+        let setting = try? node.send(GetTrailSettingRequest())
+        let overview = try await runBlocking { try node.send(GetAuditOverviewRequest(command: command)) }
         self.init(.socket(node), overview, setting)
     }
 
     /// - Parameter isLaterPage: True for a page after the first, which reuses a recent list of copies instead of
     ///   querying all nodes again.
     init(inProcess node: NodeContext, isLaterPage: Bool) async throws {
-        let overview = try await node.capability(AuditCapability.self).handler.overview(
+        let overview = try await node.auditHandler.overview(
             copyListMaxAge: isLaterPage ? .seconds(30) : .zero)
         self.init(.inProcess(node), overview, try TrailSetting(on: node))
     }
@@ -59,7 +57,13 @@ package struct AuditClient: ClusterTrails {
     var activeNodes: [AuditOverview.Member] { overview.members.filter { !$0.isRemoved } }
 
     func send<Value: Codable>(_ nodeID: UInt64, _ request: TrailRequest) async throws -> Value {
-        try TrailAnswer.value(in: try await Self.fetchJSON(.ask(node: nodeID, request), transport))
+        let request = ReadTrailRequest(node: nodeID, request: request, takesCopies: true)
+        let json =
+            switch transport {
+            case .inProcess(let node): try await request.answer(on: node)
+            case .socket(let node): try await runBlocking { try node.send(request) }
+            }
+        return try TrailAnswer.value(in: json.withUnsafeBytes { Data($0) })
     }
 
     package func search(_ query: AuditQuery, on node: UInt64, from start: UInt64, limit: Int) async throws -> AuditPage
@@ -73,9 +77,7 @@ package struct AuditClient: ClusterTrails {
         case .inProcess(let node): return try await RegionGapFinder(node: node, client: self, question: question).gaps()
         case .socket(let node):
             guard overview.findsRegionGaps == true else { return [] }
-            return try await runBlocking {
-                try JSONText.value([RegionGap].self, from: try node.sendRequest(RegionGapRequest(question: question)))
-            }
+            return try await runBlocking { try node.send(FindRegionGapsRequest(question: question)) }
         }
     }
 
@@ -92,11 +94,16 @@ package struct AuditClient: ClusterTrails {
     func secrets(from cursor: SecretListCursor, parameterPrefix: String?, for viewer: Viewer) async throws -> (
         secrets: [SecretSummary], next: SecretListCursor?
     ) {
-        guard case .inProcess(let node) = transport else {
-            let json = try await Self.fetchJSON(parameterPrefix.map(AuditRequest.parameters) ?? .secrets, transport)
-            return (try JSONDecoder().decode([SecretSummary].self, from: json), nil)
+        let store: StateStore
+        switch transport {
+        case .inProcess(let node): store = node.store
+        case .socket(let node):
+            return try await runBlocking {
+                guard let parameterPrefix else { return (try node.send(ListSecretSummariesRequest()), nil) }
+                return (try node.send(ListParameterSummariesRequest(prefix: parameterPrefix)), nil)
+            }
         }
-        return try await runBlocking { [store = node.store] in
+        return try await runBlocking {
             let accounts = try (viewer.onlyAccount.map { [$0] } ?? store.accounts()).filter {
                 $0.rawValue >= cursor.account
             }
@@ -118,19 +125,6 @@ package struct AuditClient: ClusterTrails {
             let page = try store.secrets.list(query, through: .unrestricted)
             let next = page.next.map { SecretListCursor(account: account.rawValue, after: $0.bytes) }
             return (page.records.map { SecretSummary($0, in: store) }, next ?? nextAccount)
-        }
-    }
-
-    private static func fetchJSON(_ request: AuditRequest, _ transport: Transport) async throws -> Data {
-        switch transport {
-        case .inProcess(let node):
-            try await node.capability(AuditCapability.self).handler.answer(request).body.withUnsafeBytes { Data($0) }
-        case .socket(let node):
-            try await runBlocking {
-                var json = Data()
-                try node.sendRequest(request) { json.append(contentsOf: $0) }
-                return json
-            }
         }
     }
 }

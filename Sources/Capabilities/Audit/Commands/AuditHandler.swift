@@ -1,15 +1,10 @@
-internal import API
 internal import AuditTrail
 internal import CommandLine
-internal import Crypto
 internal import FoundationEssentials
 internal import NIOCore
 internal import Node
 internal import Operator
-internal import ParameterStore
-internal import Processes
 internal import Raft
-internal import Secrets
 internal import State
 
 /// Gives a running node access to its cluster's audit trails, for operator commands and for LookupEvents.
@@ -25,27 +20,7 @@ struct AuditHandler: ClusterTrails {
         try await readStep(in: node, .search(query, from: start, limit: limit), query, from: start)
     }
 
-    func answer(_ request: AuditRequest) async throws -> AdminHandler.Response {
-        let json =
-            switch request {
-            case .overview: try JSONEncoder().encode(try await overview(copyListMaxAge: .zero))
-            case .secrets: try await runBlocking { try JSONEncoder().encode(try secrets()) }
-            case .parameters(let prefix):
-                try await runBlocking {
-                    try JSONEncoder().encode(
-                        try store.accounts().flatMap {
-                            try store.parameters.list(
-                                of: $0, startingWith: prefix, after: nil, limit: .max, through: .unrestricted
-                            ).items
-                        }.map { SecretSummary($0, in: store) })
-                }
-            case .ask(let node, let question, let takesCopies):
-                takesCopies == true ? try await sendUsingCopies(node, question) : try await send(node, question)
-            }
-        return AdminHandler.Response(body: json.withUnsafeBytes { SecretBytes(copying: $0) })
-    }
-
-    private func sendUsingCopies(_ chainKey: UInt64, _ request: TrailRequest) async throws -> Data {
+    func sendUsingCopies(_ chainKey: UInt64, _ request: TrailRequest) async throws -> Data {
         func json(_ value: some Codable) throws -> Data { try JSONEncoder().encode(TrailAnswer(value: value)) }
         switch request {
         case .search(let query, let start, _):
@@ -71,7 +46,7 @@ struct AuditHandler: ClusterTrails {
         }
     }
 
-    private func send(_ node: UInt64, _ request: TrailRequest) async throws -> Data {
+    func send(_ node: UInt64, _ request: TrailRequest) async throws -> Data {
         let request = ByteBuffer(bytes: try JSONEncoder().encode(request))
         if node == clusterMember.node.id.raw {
             return Data(await TrailRequest.answer(request, from: copier.trail, of: node).readableBytesView)
@@ -96,26 +71,8 @@ struct AuditHandler: ClusterTrails {
             region: store.scope.region, members: members, isCurrent: isCurrent, copies: copies,
             searched: try chainKeys(), countsKmsReads: try store.level() >= .v0_12, findsRegionGaps: true)
     }
+}
 
-    private func secrets() throws -> [SecretSummary] {
-        var secrets: [SecretSummary] = []
-        for account in try store.accounts() {
-            var query = ListQuery(account: account)
-            query.includesScheduled = true
-            repeat {
-                let page = try store.secrets.list(query, through: .unrestricted)
-                secrets += page.records.map { record in
-                    SecretSummary(
-                        arn: store.secrets.arn(of: record).description, account: account.description,
-                        name: record.name.rawValue,
-                        createdAt: record.createdAt.millisecondsSince1970,
-                        lastReadOn: record.lastAccessedDay?.start.millisecondsSince1970,
-                        isDeleted: record.deletion != nil,
-                        labels: Dictionary(record.versions.map { ($0.id.rawValue, $0.labels.map(\.rawValue)) }) { $1 })
-                }
-                query.cursor = page.next
-            } while query.cursor != nil
-        }
-        return secrets
-    }
+extension NodeContext {
+    var auditHandler: AuditHandler { get throws { try capability(AuditCapability.self).handler } }
 }

@@ -25,7 +25,7 @@ extension AuditCommands {
 
         func run() async throws {
             let socket = AdminClient(directory: try DataDirectory(flag: node.dataDir))
-            let scope = try JSONText.value(RepairScope.self, from: try socket.sendRequest(RepairRequest.begin))
+            let scope = try socket.send(BeginAuditRepairRequest())
             let client = try await AuditClient(socket: socket, command: "repair")
             let copies = (client.overview.copies ?? []).filter { $0.holder == scope.node }.map(\.chain)
             var run = RepairRun(socket: socket, client: client, node: scope.node, confirmation: confirmation)
@@ -147,9 +147,7 @@ private struct RepairRun {
     private mutating func rebuild(_ finding: Verification.Finding, of chain: ChainID, in folder: String) throws {
         var nextRecord: UInt64?
         repeat {
-            let file = try JSONText.value(
-                RepairedFile.self, from: try socket.sendRequest(RepairRequest.rebuild(chain, finding, from: nextRecord))
-            )
+            let file = try socket.send(RebuildAuditFileRequest(chain: chain, finding: finding, start: nextRecord))
             outcomes.append(
                 RepairOutcome(
                     node: chain.node, state: .restored, folder: folder, firstRecord: file.first, lastRecord: file.last,
@@ -165,8 +163,8 @@ private struct RepairRun {
     ) throws {
         let isAccepted = confirmation.isConfirmed || hasCopy && !confirmation.isDryRun
         if isAccepted {
-            _ = try socket.sendRequest(
-                RepairRequest.accept(chain, record: record, isOfAnchor: isAnchorLoss, reason: reason))
+            try socket.send(
+                AcceptAuditLossRequest(chain: chain, record: record, isOfAnchor: isAnchorLoss, reason: reason))
         }
         outcomes.append(
             RepairOutcome(

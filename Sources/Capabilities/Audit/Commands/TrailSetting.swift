@@ -7,14 +7,6 @@ internal import State
 /// What a reader of the trails needs to know from the node that it queries: whether auditing is off, and which actions
 /// exist.
 struct TrailSetting: Codable, Sendable {
-    enum Request: AdminRequestEnum {
-        case trailSetting
-
-        static var jsonWrapperKey: String? { nil }
-        var timeoutSeconds: Int { 10 }
-        var auditFields: AuditFields? { nil }
-    }
-
     let isOff: Bool
     /// The names of the API's operations, as they appear in records.
     let actions: [String]
@@ -46,4 +38,13 @@ extension TrailSetting {
         actions = (try? node.services())?.offeredServices.flatMap(\.operations).map { $0.name } ?? []
         otherActions = node.auditActions.map { $0.rawValue }
     }
+}
+
+struct GetTrailSettingRequest: AdminRequest {
+    static let path = ["trailSetting"]
+    static let impact = AdminImpact.harmless
+    var timeoutSeconds: Int { 10 }
+    var auditFields: AuditFields? { nil }
+
+    func answer(on node: NodeContext) async throws -> TrailSetting { try TrailSetting(on: node) }
 }

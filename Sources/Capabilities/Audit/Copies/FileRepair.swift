@@ -4,40 +4,6 @@ internal import CommandLine
 internal import NIOCore
 internal import Operator
 
-/// A request from `conclave audit repair` to the local node.
-enum RepairRequest: AdminRequestEnum {
-    /// The answer's body is a ``RepairScope``.
-    case begin
-    /// Rebuilds the file that a finding refers to. To continue, pass the previous answer's `next` as `from`. The
-    /// answer's body is a ``RepairedFile``.
-    case rebuild(ChainID, Verification.Finding, from: UInt64?)
-    /// Accepts a loss of records, so that it is no longer reported. `record` is the first record of the damage or, with
-    /// `isOfAnchor`, the first of the anchored records that the node no longer had when it started.
-    case accept(ChainID, record: UInt64, isOfAnchor: Bool, reason: String)
-
-    static var jsonWrapperKey: String? { "auditRepair" }
-    var timeoutSeconds: Int { 120 }
-
-    var auditFields: AuditFields? {
-        switch self {
-        case .begin: nil
-        case .rebuild(let chain, let finding, let start):
-            AuditFields(
-                .write, AuditCapabilityAction.repairAuditTrail,
-                ["node": "\(chain.node)", "record": "\(start ?? finding.record)", "problem": finding.problem])
-        case .accept(let chain, let record, _, let reason):
-            AuditFields(
-                .write, AuditCapabilityAction.acceptAuditLoss,
-                ["node": "\(chain.node)", "record": "\(record)", "reason": reason])
-        }
-    }
-}
-
-struct RepairScope: Codable {
-    let node: UInt64
-    let hasTrail: Bool
-}
-
 struct RepairedFile: Codable {
     /// `first` and `last` are the numbers of the file's first and last records.
     let first: UInt64
@@ -53,27 +19,18 @@ struct RepairedFile: Codable {
 struct FileRepair {
     let copier: TrailCopier
 
-    func answer(_ request: RepairRequest) async throws -> AdminHandler.Response {
-        switch request {
-        case .begin:
-            return AdminHandler.Response(
-                json: RepairScope(node: copier.localNodeID, hasTrail: copier.trail?.isUnused == false))
-        case .rebuild(let chain, let finding, let start):
-            return AdminHandler.Response(json: try await rebuild(chain, finding, from: start))
-        case .accept(let chain, let record, let isOfAnchor, _):
-            if let trail = try localTrail(of: chain) {
-                // Start a new file: verification stops reading a file at the damage, and it must find the acceptance
-                // record.
-                trail.closeNewestFile()
-                let (action, damageKey, lossKey) = Verification.acceptanceEvent
-                try await recordEvent(action, [isOfAnchor ? lossKey : damageKey: "\(record)"], in: trail)
-                trail.requestCheck()
-            } else {
-                let copy = try copier.copy(of: chain)
-                try await copier.copyWriteLimiter.run { try copy.accept(lossAt: record) }
-                copier.scheduleCheck(chain)
-            }
-            return AdminHandler.Response()
+    func accept(lossAt record: UInt64, of chain: ChainID, isOfAnchor: Bool) async throws {
+        if let trail = try localTrail(of: chain) {
+            // Start a new file: verification stops reading a file at the damage, and it must find the acceptance
+            // record.
+            trail.closeNewestFile()
+            let (action, damageKey, lossKey) = Verification.acceptanceEvent
+            try await recordEvent(action, [isOfAnchor ? lossKey : damageKey: "\(record)"], in: trail)
+            trail.requestCheck()
+        } else {
+            let copy = try copier.copy(of: chain)
+            try await copier.copyWriteLimiter.run { try copy.accept(lossAt: record) }
+            copier.scheduleCheck(chain)
         }
     }
 
@@ -92,7 +49,7 @@ struct FileRepair {
         }
     }
 
-    private func rebuild(_ chain: ChainID, _ finding: Verification.Finding, from start: UInt64?) async throws
+    func rebuild(_ chain: ChainID, _ finding: Verification.Finding, from start: UInt64?) async throws
         -> RepairedFile
     {
         let extent = try await closeAndGetExtent(of: finding, in: chain)

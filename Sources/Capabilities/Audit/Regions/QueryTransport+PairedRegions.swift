@@ -1,19 +1,10 @@
 internal import AWSClient
-internal import AuditRecords
 internal import CommandLine
 internal import Operator
 internal import Processes
 
 extension QueryTransport {
-    /// The request of `conclave region list`, whose own types are in a higher module.
-    private enum RegionRequest: AdminRequestEnum {
-        case list
-
-        static var jsonWrapperKey: String? { "region" }
-        var timeoutSeconds: Int { 60 }
-        var auditFields: AuditFields? { nil }
-    }
-
+    /// The part of `conclave region list`'s answer that is needed here. Its own types are in a module that imports this one.
     private struct RegionList: Codable {
         struct Row: Codable { let region: String }
 
@@ -25,7 +16,10 @@ extension QueryTransport {
     func pairedRegions() async -> [String] {
         let json =
             switch self {
-            case .adminSocket(let node): try? await runBlocking { try node.sendRequest(RegionRequest.list) }
+            case .adminSocket(let node):
+                try? await runBlocking {
+                    try node.send(pinnedLine: #"{"region":{"_0":{"list":{}}}}"#, timeoutSeconds: 60)
+                }
             case .api(let client): try? await client.query("ListRegions", Array("{}".utf8), allowsStaleRead: false)
             }
         return json.flatMap { try? JSONText.value(RegionList.self, from: $0) }?.regions.map(\.region) ?? []

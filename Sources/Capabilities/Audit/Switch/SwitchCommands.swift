@@ -36,9 +36,8 @@ extension AuditCommands {
 
 extension LocalNodeOptions {
     fileprivate func switchAudit(isOn: Bool) throws {
-        _ = try sendRequest(SwitchRequest.set(isOn: isOn))
-        let json = try sendRequest(SwitchRequest.wait)
-        let report = try JSONText.value(SwitchReport.self, from: json)
+        try send(SetAuditSwitchRequest(isOn: isOn))
+        let (report, json) = try sendKeepingJSON(AwaitAuditSwitchRequest())
         if format == .json { FileHandles.print(json) } else { FileHandles.print(report.text) }
         guard report.on == isOn else {
             throw CommandFailure("somebody has switched the audit trail back meanwhile")

@@ -6,20 +6,62 @@ internal import Operator
 internal import Raft
 internal import State
 
-/// The two steps of `conclave audit enable` and `disable`. The first is audited before the second makes any node stop
-/// recording.
-enum SwitchRequest: AdminRequestEnum {
-    case set(isOn: Bool)
-    /// Waits until the nodes have applied the switch. The answer's body is a ``SwitchReport``.
-    case wait
+/// The first step of `conclave audit enable` and `disable`. It is audited before ``AwaitAuditSwitchRequest`` makes any
+/// node stop recording.
+struct SetAuditSwitchRequest: AdminRequest {
+    let isOn: Bool
 
-    static var jsonWrapperKey: String? { "auditSwitch" }
-    var timeoutSeconds: Int { 60 }
+    static let path = ["auditSwitch", "_0", "set"]
+    static let impact = AdminImpact.harmless
+    var auditFields: AuditFields? { AuditFields(.write, isOn ? AuditCapabilityAction.switchAuditOn : .switchAuditOff) }
 
-    var auditFields: AuditFields? {
-        switch self {
-        case .set(let isOn): AuditFields(.write, isOn ? AuditCapabilityAction.switchAuditOn : .switchAuditOff)
-        case .wait: nil
+    func answer(on node: NodeContext) async throws {
+        let switchMonitor = try node.capability(AuditCapability.self).switchMonitor
+        let author = "\(LocalCaller.current?.name ?? "an operator") on node \(node.member.node.id)"
+        let outcome = try await node.member.proposeAndWait(.setAuditSwitch(SetAuditSwitch(isOn: isOn, by: author)))
+        if case .failed(let failure) = outcome {
+            throw CommandFailure("the audit trail was not switched: \(failure); try again")
+        }
+        // Wait until this node is recording, so that this request itself is audited.
+        if isOn, let recording = node.trail?.recording { await switchMonitor?.poll { recording.isOn } }
+    }
+}
+
+/// Waits for all nodes to confirm the switch. A node that does not confirm "on" starts recording anyway once its lease
+/// on the "off" state expires.
+struct AwaitAuditSwitchRequest: AdminRequest {
+    static let path = ["auditSwitch", "_0", "wait"]
+    static let impact = AdminImpact.harmless
+    var auditFields: AuditFields? { nil }
+
+    func answer(on node: NodeContext) async throws -> SwitchReport {
+        guard let auditSwitch = try node.store.auditSwitch() else {
+            throw CommandFailure("the audit trail was never switched")
+        }
+        let deadline = ContinuousClock.now + .seconds(auditSwitch.isOn ? RecordingState.leaseSeconds + 1 : 3)
+        try node.capability(AuditCapability.self).switchMonitor?.triggerCheck()
+        while true {
+            let statuses = try await node.member.refreshView().allStatuses
+            let nodeReports = try node.store.nodes().filter { $0.state == .active }.map { record in
+                SwitchReport.NodeReport(
+                    record.id.raw, statuses.first { $0.id == record.id.raw }, following: auditSwitch)
+            }
+            let isConfirmed = !nodeReports.contains { $0.state == .unconfirmed }
+            if isConfirmed, auditSwitch.isOn { try await waitForFindingToClear(on: node) }
+            if isConfirmed || .now > deadline { return SwitchReport(on: auditSwitch.isOn, nodes: nodeReports) }
+            try await Task.sleep(for: .milliseconds(100))
+        }
+    }
+
+    /// Waits for the finding `audit-off` to clear. Nodes refresh findings every two seconds; until then the metric and
+    /// the notifications would contradict the command.
+    private func waitForFindingToClear(on node: NodeContext) async throws {
+        let deadline = ContinuousClock.now + .seconds(3)
+        while .now < deadline,
+            (try? await node.statusReport())?.findings.contains(where: { $0.code == AuditFindingCode.auditOff.rawValue }
+            ) == true
+        {
+            try await Task.sleep(for: .milliseconds(100))
         }
     }
 }
@@ -44,64 +86,6 @@ struct SwitchReport: Codable, Sendable {
 
     let on: Bool
     let nodes: [NodeReport]
-}
-
-struct SwitchHandler: Sendable {
-    let node: NodeContext
-    /// Nil on a node without a trail.
-    let switchMonitor: AuditSwitchMonitor?
-
-    func answer(_ request: SwitchRequest) async throws -> AdminHandler.Response {
-        switch request {
-        case .set(let isOn):
-            try await setSwitch(isOn)
-            return AdminHandler.Response()
-        case .wait: return AdminHandler.Response(json: try await waitForNodes())
-        }
-    }
-
-    private func setSwitch(_ isOn: Bool) async throws {
-        let author = "\(LocalCaller.current?.name ?? "an operator") on node \(node.member.node.id)"
-        let outcome = try await node.member.proposeAndWait(.setAuditSwitch(SetAuditSwitch(isOn: isOn, by: author)))
-        if case .failed(let failure) = outcome {
-            throw CommandFailure("the audit trail was not switched: \(failure); try again")
-        }
-        // Wait until this node is recording, so that this request itself is audited.
-        if isOn, let recording = node.trail?.recording { await switchMonitor?.poll { recording.isOn } }
-    }
-
-    /// Waits for all nodes to confirm. A node that does not confirm "on" starts recording anyway once its lease on the
-    /// "off" state expires.
-    private func waitForNodes() async throws -> SwitchReport {
-        guard let auditSwitch = try node.store.auditSwitch() else {
-            throw CommandFailure("the audit trail was never switched")
-        }
-        let deadline = ContinuousClock.now + .seconds(auditSwitch.isOn ? RecordingState.leaseSeconds + 1 : 3)
-        switchMonitor?.triggerCheck()
-        while true {
-            let statuses = try await node.member.refreshView().allStatuses
-            let nodeReports = try node.store.nodes().filter { $0.state == .active }.map { record in
-                SwitchReport.NodeReport(
-                    record.id.raw, statuses.first { $0.id == record.id.raw }, following: auditSwitch)
-            }
-            let isConfirmed = !nodeReports.contains { $0.state == .unconfirmed }
-            if isConfirmed, auditSwitch.isOn { try await waitForFindingToClear() }
-            if isConfirmed || .now > deadline { return SwitchReport(on: auditSwitch.isOn, nodes: nodeReports) }
-            try await Task.sleep(for: .milliseconds(100))
-        }
-    }
-
-    /// Waits for the finding `audit-off` to clear. Nodes refresh findings every two seconds; until then the metric and
-    /// the notifications would contradict the command.
-    private func waitForFindingToClear() async throws {
-        let deadline = ContinuousClock.now + .seconds(3)
-        while .now < deadline,
-            (try? await node.statusReport())?.findings.contains(where: { $0.code == AuditFindingCode.auditOff.rawValue }
-            ) == true
-        {
-            try await Task.sleep(for: .milliseconds(100))
-        }
-    }
 }
 
 extension SwitchReport.NodeReport {
