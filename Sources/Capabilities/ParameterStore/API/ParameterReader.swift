@@ -28,7 +28,17 @@ struct ParameterReader {
     private var isRoot: Bool { call.principal.isSignedWithRootKey }
 
     func query<Value>(_ body: (borrowing ReadTransaction) throws -> Value) throws(APIError) -> Value {
-        try call.store.readSnapshot(body)
+        try Self.query(call.store, body)
+    }
+
+    /// Runs a query on one snapshot of the state. An `APIError` that `body` throws is passed through unchanged.
+    static func query<Value>(_ store: StateStore, _ body: (borrowing ReadTransaction) throws -> Value) throws(APIError)
+        -> Value
+    {
+        try store.runQuery { store in
+            do { return Result<Value, APIError>.success(try store.environment.read(body)) } catch let error as APIError
+            { return .failure(error) }
+        }.get()
     }
 
     /// Runs a query on one parameter after authorizing `action` on it. `body` gets nil if the parameter does not exist.
@@ -187,15 +197,5 @@ extension ResourceName {
         } else {
             self.init(arn: arn)
         }
-    }
-}
-
-extension StateStore {
-    /// Runs a query on one snapshot of the state. An `APIError` that `body` throws is passed through unchanged.
-    func readSnapshot<Value>(_ body: (borrowing ReadTransaction) throws -> Value) throws(APIError) -> Value {
-        try runQuery { store in
-            do { return Result<Value, APIError>.success(try store.environment.read(body)) } catch let error as APIError
-            { return .failure(error) }
-        }.get()
     }
 }

@@ -72,7 +72,7 @@ struct ParameterScan {
         after cursor: String?, limit: Int, _ transform: (ParameterRecord, borrowing ReadTransaction) throws -> Item?
     ) throws(APIError) -> Page<Item> {
         if let cursor { lastKey += cursor.utf8 }
-        let page = try store.readSnapshot { txn in try collect(limit: limit, in: txn, transform) }
+        let page = try ParameterReader.query(store) { txn in try collect(limit: limit, in: txn, transform) }
         if content == .values {
             try items.requireCurrent(page.matches.map { ItemSelector(.parameter, $0.id.resource) })
         }
