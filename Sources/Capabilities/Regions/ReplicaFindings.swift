@@ -134,7 +134,7 @@ struct ReplicaFindings: Sendable {
     }
 
     /// Whether this region has taken over from the other, which has not followed yet. Reads at most one replication row.
-    private func awaitsRejoin(of record: RegionRecord) throws -> Bool {
+    func awaitsRejoin(of record: RegionRecord) throws -> Bool {
         guard let promotion = record.lastPromotion else { return false }
         let name = record.region.name
         // A promotion queues the accounts at its own time, and then each resource.

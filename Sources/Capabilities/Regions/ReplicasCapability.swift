@@ -43,7 +43,7 @@ package struct ReplicasCapability: Capability {
             AddStandbyRulesRequest.self, RemoveStandbyRulesRequest.self, ListStandbyRulesRequest.self,
             DetachParameterRequest.self, CheckStandby.adminRequest,
             PlanSwitchOverRequest.self, BeginSwitchOverRequest.self, AdvanceSwitchOverRequest.self,
-            AbortSwitchOverRequest.self,
+            AbortSwitchOverRequest.self, PlanStandInRequest.self,
         ]
     }
 
@@ -51,6 +51,7 @@ package struct ReplicasCapability: Capability {
     let listener: RegionListener
     let contactTracker = RegionContactTracker()
     private let predecessorTracker = PredecessorTracker()
+    private let clientTracker: FailoverClientTracker
     private let policyTracker = RefusingPolicyTracker()
 
     /// Other regions connect to the peer port, so their protocols must be known before it opens.
@@ -64,6 +65,7 @@ package struct ReplicasCapability: Capability {
     package init(on node: NodeContext, early listener: RegionListener) {
         self.node = node
         self.listener = listener
+        clientTracker = FailoverClientTracker(node.member.stateHandle)
     }
 
     package func makeComponents() -> [any Component] {
@@ -77,7 +79,7 @@ package struct ReplicasCapability: Capability {
         }
         return [
             findings, StandbyGate(node.member.stateHandle, logger: node.logger), RemoteKeyReader(store: node.store),
-            listener,
+            listener, clientTracker,
         ]
     }
 
@@ -85,7 +87,8 @@ package struct ReplicasCapability: Capability {
         let member = node.member
         let clock = node.member.node.clock
         var localCluster = LocalClusterContext(
-            services.state, channelTypes: StandbyRegistry.channelTypes + [TrailChannel.self],
+            services.state,
+            channelTypes: StandbyRegistry.channelTypes + [TrailChannel.self, FailoverClientsChannel.self],
             overwriteAuthorizer: ReplicationAuthorizer(services), functionCheck: StandbyFunctionCheck(services),
             clock: { clock.now }
         ) { try await member.credential() }
@@ -140,7 +143,11 @@ package struct ReplicasCapability: Capability {
                     return comparison.findings
                 } + node.certificateNameFindings()
         }
-        return try await replicationFindings() + standbyFindings
+        let refusedCalls = RefusedCallFindings(
+            regionFindings: ReplicaFindings(store: node.store, contactTracker: contactTracker), tracker: clientTracker,
+            hasShortSchedules: try node.services().allowsShortSchedules)
+        let refusalFindings = try await runBlocking { try refusedCalls.findings(at: node.member.stateHandle.now) }
+        return try await replicationFindings() + standbyFindings + refusalFindings
     }
 
     func replicationFindings() async throws -> [Finding] {

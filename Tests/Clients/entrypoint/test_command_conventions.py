@@ -151,7 +151,10 @@ def test_yes_never_replaces_accept_data_loss(program):
             assert done.returncode == 64
             if "does not take --yes" not in done.stderr:
                 accepting.add(path)
-    assert accepting == {"apply", "operator undo", "operator resume", "region replaced restore", "secret rotate"}
+    assert accepting == {
+        *("apply", "operator undo", "operator resume", "region replaced restore", "secret rotate"),
+        *("region add", "region remove", "region accounts leave", "region standby remove", "region standby detach"),
+    }
 
 
 def test_a_repeated_option_keeps_its_last_value_with_a_warning(node, secret, name, value):

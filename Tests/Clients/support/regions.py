@@ -46,10 +46,10 @@ class Regions:
         for one, other in combinations(self.nodes, 2):
             self.pair(one, other)
 
-    def _node(self, slot: int, region: str) -> Node:
+    def _node(self, slot: int, region: str, folder: str | None = None) -> Node:
         port, peer_port, ops_port = free_ports(3)
         node = Node(
-            self.directory / region,
+            self.directory / (folder or region),
             region=region,
             port=port,
             peer_address=f"127.0.0.1:{peer_port}",
@@ -70,6 +70,26 @@ class Regions:
         # Register the process before it dials, since the proxy identifies a connection's source when it is opened.
         self.proxies.belongs(node.pid, self.nodes.index(node) + 1)
         node.wait_until_serving()
+
+    def _add_node(self, region: str) -> Node:
+        slot = len(self.nodes) + 1
+        self.nodes.append(self._node(slot, region, f"{region}-{slot}"))
+        return self.nodes[-1]
+
+    def add_cluster(self, region: str) -> Node:
+        """Starts a further, empty cluster, and pairs it with none."""
+        node = self._add_node(region)
+        node.init("--peer-listen", node.options[-1])
+        self.start(node)
+        return node
+
+    def join(self, member: Node) -> Node:
+        """Adds a node to the member's cluster."""
+        node = self._add_node(member.region)
+        node.secret_access_key = member.secret_access_key
+        token = conclave("cluster", "token", "create", "--data-dir", member.data).stdout.strip()
+        options = ["--join", member.options[-1]]
+        return node.start(same_port=True, options=options, environment={"CONCLAVE_JOIN_TOKEN": token})
 
     def pair(self, one: Node, other: Node) -> None:
         token = self.directory / "token"

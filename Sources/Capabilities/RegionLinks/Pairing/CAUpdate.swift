@@ -1,7 +1,7 @@
 internal import ByteCodec
-internal import Crypto
+package import Crypto
 internal import Logging
-internal import Replicas
+package import Replicas
 internal import State
 
 /// The CA information that paired regions exchange in every greeting request and response. Since `FeatureLevel.v0_9`.
@@ -16,7 +16,7 @@ struct CAUpdate: Equatable {
 extension Region {
     /// The region's CA certificate, or the old and the new one during a CA rotation. Empty if the PEM text contains
     /// anything else.
-    var caCertificates: [Certificate] { Self.parseCACertificates(in: caPEM) }
+    package var caCertificates: [Certificate] { Self.parseCACertificates(in: caPEM) }
 
     private static func parseCACertificates(in pem: String) -> [Certificate] {
         guard let certificates = try? Certificate.bundle(pem: pem), certificates.count <= 2,

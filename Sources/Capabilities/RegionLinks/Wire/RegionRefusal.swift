@@ -38,7 +38,8 @@ package enum RegionRefusal: UInt8, Error, Hashable, Sendable, CustomStringConver
             "it serves another region than the one that you named; 'conclave cluster status' there shows which"
         case .sameRegion: "both clusters serve the same region; a secret's replica needs another one"
         case .regionTaken:
-            "it is paired with another cluster of this region; remove that one there first: conclave region remove"
+            "it is paired with another cluster of this region; if it has taken over from that one, create a token here "
+                + "and run 'conclave region add' there, or else remove that one there first: conclave region remove"
         case .levelTooLow: "some of its nodes run a release without regions; upgrade them first"
         case .sessionEnded: "another session has begun"
         case .notAccepted: "it has not accepted this cluster as the region; run 'conclave status' in both regions"

@@ -111,11 +111,18 @@ struct RegionAccountsCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "leave",
             abstract: "Stop sending and receiving accounts. The accounts here stay as they are, and can be changed.",
-            discussion: "Example:\n  conclave region accounts leave --data-dir /var/lib/conclave")
+            discussion: """
+                This region then refuses the calls of another region's clients, so it asks first if it serves them. To \
+                revoke a key while the home is down, use 'conclave region promote' instead.
+
+                Example:
+                  conclave region accounts leave --data-dir /var/lib/conclave
+                """)
         @OptionGroup var node: LocalNodeOptions
+        @OptionGroup var confirmation: Confirmation<PlainConsent>
 
         func run() async throws {
-            try node.send(LeaveAccountsRequest())
+            try node.send(LeaveAccountsRequest(endsStandIn: confirmation.consent(to: .leaveAccounts, on: node)))
             node.printSuccess(
                 "The accounts are this region's own. Keys that were shared go on working in each region until they are deactivated there."
             )

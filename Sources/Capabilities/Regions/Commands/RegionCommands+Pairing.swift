@@ -46,6 +46,8 @@ extension RegionCommands {
                 Pair only with a region whose operators you trust with your secrets. It can replace any secret here that has the name of one of its own
                 (ForceOverwriteReplicaSecret), and change those that are replicas of its own.
 
+                In a region that has taken over, a new cluster replaces the lost one of the same name. The command asks first.
+
                 Example:
                   conclave region add eu-west-1 --endpoint eu-1.example:8444 --token-file token --data-dir /var/lib/conclave
                 """)
@@ -65,6 +67,7 @@ extension RegionCommands {
                 "Where the other region reaches this cluster's nodes; 'none' if it cannot, as behind a firewall. (default: their own peer addresses)",
                 valueName: "host:port,..."))
         var ownEndpoint: String?
+        @OptionGroup var confirmation: Confirmation<PlainConsent>
 
         func run() async throws {
             let token = try Self.readToken(tokenFile)
@@ -76,10 +79,24 @@ extension RegionCommands {
                 ownEndpoints: ownEndpoints,
                 tokenKey: token.key.hex,
                 authority: token.caDigest.hex)
-            try node.send(AddRegionRequest(pairing: pairing))
+            let replaces = try confirmation.consent(
+                to: .addRegion(region: pairing.region, authority: pairing.authority), on: node)
+            try node.send(AddRegionRequest(pairing: pairing, replacesCluster: replaces))
+            if replaces == true { return node.printSuccess(try replacementText) }
             node.printSuccess(
                 "This cluster and that of region \(region.trimmed) are paired. Secrets can have replicas in both directions."
             )
+        }
+
+        private var replacementText: String {
+            get throws {
+                """
+                The new cluster has replaced the lost one of region \(region.trimmed). Left to do:
+                1. On a node of the new cluster, run: conclave region accounts follow \(try node.directory.region())
+                2. Clients must trust it before you move the name there. \(try node.caFileAdvice())
+                3. To make it the primary, run here, and then move the name: conclave region switch-over --to \(region.trimmed)
+                """
+            }
         }
 
         private static func parseAddresses(_ text: String, _ option: String) throws(CommandFailure) -> [String] {
@@ -111,7 +128,7 @@ extension RegionCommands {
             discussion: """
                 Replicas stay where they are, read-only until they are promoted. Run this command in the other region, too.
 
-                After a failover, first set the clients to this region: calls that are signed for the removed one are refused.
+                Calls that are signed for the removed region are then refused, so it asks first if this region serves them.
 
                 Example:
                   conclave region remove eu-west-1 --data-dir /var/lib/conclave
@@ -119,9 +136,12 @@ extension RegionCommands {
         @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The region.")
         var region: String
+        @OptionGroup var confirmation: Confirmation<PlainConsent>
 
         func run() async throws {
-            let removal = try node.sendIgnoringUnreadableAnswer(RemoveRegionRequest(region: region.trimmed))
+            let consent = try confirmation.consent(to: .removeRegion(region: region.trimmed), on: node)
+            let removal = try node.sendIgnoringUnreadableAnswer(
+                RemoveRegionRequest(region: region.trimmed, endsStandIn: consent))
             let count = removal?.droppedChanges ?? 0
             let droppedWarning =
                 "\nPending changes that it will never get: \(count). Rights that these revoke still hold there."

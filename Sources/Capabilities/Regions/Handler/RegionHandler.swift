@@ -52,9 +52,10 @@ package struct RegionHandler: Sendable {
     ///   - endpoints: Peer addresses of the remote region's nodes.
     ///   - ownEndpoints: Where that region can dial this cluster. Nil for the peer addresses; empty if it cannot.
     ///   - token: `RegionToken.key`, and the CA hash from the token.
+    ///   - replacesCluster: The operator's consent to replace a lost cluster of that region.
     package func add(
         _ region: String, endpoints: [NodeAddress], ownEndpoints: [NodeAddress]?,
-        token: (key: Digest, authority: Digest)
+        token: (key: Digest, authority: Digest), replacesCluster: Bool? = nil
     ) async throws {
         guard var localInfo = try localCluster.regionInfo() else { throw CommandFailure.notCaughtUp }
         try validateName(region)
@@ -71,9 +72,12 @@ package struct RegionHandler: Sendable {
         var remote = try await pairing.pair(endpoints)
         remote.endpoints = remote.endpoints.merged(with: endpoints)
         let configuredEndpoints = ConfiguredEndpoints(remote: endpoints, local: ownEndpoints)
-        try requireSuccess(
-            try await localCluster.proposeAndWait(.pair(remote, token: nil, configuredEndpoints: configuredEndpoints)),
-            "the other cluster knows this one now, but not the other way round")
+        var outcome = try await localCluster.proposeAndWait(
+            .pair(remote, token: nil, configuredEndpoints: configuredEndpoints))
+        if outcome == .failed(.region(.regionTaken(region))) {
+            outcome = try await replaceCluster(with: remote, configuredEndpoints, consent: replacesCluster) ?? outcome
+        }
+        try requireSuccess(outcome, "the other cluster knows this one now, but not the other way round")
         localCluster.logger.notice(
             "paired with a region", metadata: ["region": "\(region)", "cluster": "\(remote.clusterID)"])
     }

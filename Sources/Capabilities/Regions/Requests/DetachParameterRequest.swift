@@ -11,26 +11,35 @@ internal import State
 struct DetachParameterRequest: AdminRequest {
     let name: String
     let account: String
+    /// The operator's consent to the ``StandInPlan``.
+    var endsStandIn: Bool?
 
     static let path = ["parameterReplica", "_0", "detach"]
     static let impact = AdminImpact.needsConsent
     var auditFields: AuditFields? {
-        AuditFields(.write, ReplicasAuditAction.detachParameter, ["name": name, "account": account])
+        AuditFields(
+            .write, ReplicasAuditAction.detachParameter,
+            ["name": name, "account": account, "endsStandIn": endsStandIn?.description])
     }
 
-    func answer(on node: NodeContext) async throws {
-        let handler = try node.regionHandler()
+    func parameterID() throws(CommandFailure) -> ParameterID {
         guard let account = AccountID(account) else {
             throw CommandFailure("invalid account number: expected 12 digits")
         }
         guard name.utf8.count < ParameterName.byteCountMax, let name = try? ParameterName(name) else {
             throw CommandFailure("invalid parameter name: give one like /shop/db/host")
         }
-        let id = ParameterID(account: account, name: name)
+        return ParameterID(account: account, name: name)
+    }
+
+    func answer(on node: NodeContext) async throws {
+        let handler = try node.regionHandler()
+        let id = try parameterID()
+        try await handler.planDetaching(id).require(consent: endsStandIn)
         let outcome = try await handler.localCluster.handle.proposeAndWait(.parameterReplicas(.detach(id)))
         if case .failed(let failure) = outcome, [.notReplica, .isPrimary].contains(failure.regionFailure) {
             throw CommandFailure(
-                "this region has no replica of a parameter '\(name.displayName)' in account \(account); "
+                "this region has no replica of a parameter '\(id.name.displayName)' in account \(id.account); "
                     + "for a secret, call StopReplicationToReplica")
         }
         if case .failed(let failure) = outcome, failure.regionFailure == .valuesWithheld {

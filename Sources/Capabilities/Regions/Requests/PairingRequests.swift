@@ -40,12 +40,21 @@ struct RegionPairing: Codable, Sendable {
 
 struct AddRegionRequest: AdminRequest {
     let pairing: RegionPairing
+    /// The operator's consent to replace the region's lost cluster.
+    var replacesCluster: Bool?
 
-    enum CodingKeys: String, CodingKey { case pairing = "_0" }
+    enum CodingKeys: String, CodingKey {
+        case pairing = "_0"
+        case replacesCluster
+    }
 
     static let path = ["region", "_0", "add"]
     static let impact = AdminImpact.needsConsent
-    var auditFields: AuditFields? { AuditFields(.write, ReplicasAuditAction.addRegion, ["region": pairing.region]) }
+    var auditFields: AuditFields? {
+        AuditFields(
+            .write, ReplicasAuditAction.addRegion,
+            ["region": pairing.region, "replacesCluster": replacesCluster?.description])
+    }
 
     func answer(on node: NodeContext) async throws {
         let handler = try node.regionHandler()
@@ -56,7 +65,8 @@ struct AddRegionRequest: AdminRequest {
         }
         try await handler.add(
             pairing.region, endpoints: pairing.endpoints.compactMap(NodeAddress.init),
-            ownEndpoints: pairing.ownEndpoints?.compactMap(NodeAddress.init), token: (key, authority))
+            ownEndpoints: pairing.ownEndpoints?.compactMap(NodeAddress.init), token: (key, authority),
+            replacesCluster: replacesCluster)
     }
 }
 
@@ -71,13 +81,19 @@ struct RegionRemoval: Codable, Sendable {
 /// Ends a pairing. Nodes of release 0.8.0 answer without a body.
 struct RemoveRegionRequest: AdminRequest {
     let region: String
+    /// The operator's consent to the ``StandInPlan``.
+    var endsStandIn: Bool?
 
     static let path = ["region", "_0", "remove"]
     static let impact = AdminImpact.needsConsent
-    var auditFields: AuditFields? { AuditFields(.write, ReplicasAuditAction.removeRegion, ["region": region]) }
+    var auditFields: AuditFields? {
+        AuditFields(
+            .write, ReplicasAuditAction.removeRegion, ["region": region, "endsStandIn": endsStandIn?.description])
+    }
 
     func answer(on node: NodeContext) async throws -> RegionRemoval? {
         let handler = try node.regionHandler()
+        try await handler.planRemoving(region).require(consent: endsStandIn)
         let accounts = RegionAccounts(try await handler.accounts())
         return RegionRemoval(
             droppedChanges: try await handler.remove(region).changeCount,

@@ -77,12 +77,18 @@ struct ReplaceAccountRequest: AdminRequest {
 }
 
 struct LeaveAccountsRequest: AdminRequest {
+    /// The operator's consent to the ``StandInPlan``.
+    var endsStandIn: Bool?
+
     static let path = ["region", "_0", "leaveAccounts"]
     static let impact = AdminImpact.needsConsent
-    var auditFields: AuditFields? { AuditFields(.write, ReplicasAuditAction.leaveAccounts) }
+    var auditFields: AuditFields? {
+        AuditFields(.write, ReplicasAuditAction.leaveAccounts, ["endsStandIn": endsStandIn?.description])
+    }
 
     func answer(on node: NodeContext) async throws {
         let handler = try node.regionHandler()
+        try await handler.planLeavingAccounts().require(consent: endsStandIn)
         let outcome = try await handler.localCluster.proposeAndWait(.accounts(.leave))
         try handler.requireSuccess(outcome, "the accounts stay as they are")
         handler.localCluster.logger.notice("an operator stopped sharing accounts with other regions")

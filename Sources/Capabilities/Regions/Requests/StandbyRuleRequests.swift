@@ -37,17 +37,24 @@ struct RemoveStandbyRulesRequest: AdminRequest {
     let region: String
     let account: String?
     let prefixes: [String]
+    /// The operator's consent to the ``StandInPlan``.
+    var endsStandIn: Bool?
 
     static let path = ["standby", "_0", "remove"]
     static let impact = AdminImpact.needsConsent
     var auditFields: AuditFields? {
-        AuditFields(.removeStandbyRule, region: region, account: account, prefixes: prefixes)
+        AuditFields(.removeStandbyRule, region: region, account: account, prefixes: prefixes, endsStandIn: endsStandIn)
+    }
+
+    /// - Returns: An empty list for all rules.
+    func rules() throws -> [StandbyRule] {
+        account == nil && prefixes.isEmpty ? [] : try StandbyRule.parse(account: account, prefixes: prefixes)
     }
 
     func answer(on node: NodeContext) async throws -> StandbyList {
         let handler = try node.regionHandler()
-        let rules =
-            account == nil && prefixes.isEmpty ? [] : try StandbyRule.parse(account: account, prefixes: prefixes)
+        let rules = try rules()
+        try await handler.planRemoving(rules, for: region).require(consent: endsStandIn)
         try await handler.removeStandbyRules(rules, for: region)
         return try await runBlocking { try StandbyList(node.store) }
     }
@@ -65,9 +72,13 @@ struct ListStandbyRulesRequest: AdminRequest {
 }
 
 extension AuditFields {
-    fileprivate init(_ action: ReplicasAuditAction, region: String, account: String?, prefixes: [String]) {
+    fileprivate init(
+        _ action: ReplicasAuditAction, region: String, account: String?, prefixes: [String], endsStandIn: Bool? = nil
+    ) {
         let prefixList = prefixes.isEmpty ? nil : prefixes.joined(separator: ",")
-        self.init(.write, action, ["region": region, "account": account, "prefixes": prefixList])
+        self.init(
+            .write, action,
+            ["region": region, "account": account, "prefixes": prefixList, "endsStandIn": endsStandIn?.description])
     }
 }
 

@@ -67,7 +67,8 @@ struct StandbyCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "remove", abstract: "Remove a rule, or without options all rules of a region.",
             discussion: """
-                Nothing is deleted. Existing replicas keep following their primaries; no new ones are created.
+                Nothing is deleted. Existing replicas keep following their primaries; no new ones are created. \
+                It asks first if either region would refuse the other's clients.
 
                 Example:
                   conclave region standby remove eu-west-1 --prefix prod/ --data-dir /var/lib/conclave
@@ -75,11 +76,13 @@ struct StandbyCommands: AsyncParsableCommand {
 
         @OptionGroup var node: LocalNodeOptions
         @OptionGroup var rule: RuleOptions
+        @OptionGroup var confirmation: Confirmation<PlainConsent>
 
         func run() async throws {
             let region = rule.region.trimmed
-            let request = RemoveStandbyRulesRequest(
+            var request = RemoveStandbyRulesRequest(
                 region: region, account: rule.account?.trimmed, prefixes: try rule.rulePrefixes())
+            request.endsStandIn = try confirmation.consent(to: .removeRules(request), on: node)
             try node.sendAndPrint(request) { list in
                 if list.rules.contains(where: { $0.primary == region || $0.standby == region }) { return list.text }
                 return list.text

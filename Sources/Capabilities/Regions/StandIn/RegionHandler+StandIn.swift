@@ -1,0 +1,149 @@
+internal import Audit
+internal import AuditRecords
+internal import LMDB
+internal import ParameterStore
+internal import RegionLinks
+internal import Replicas
+internal import State
+
+/// Plans the commands that can end failover calls (regions.md R38). A command that would fail gets an empty plan, so
+/// that the operator sees its error and no question.
+extension RegionHandler {
+    func planLeavingAccounts() async throws -> StandInPlan {
+        try await localCluster.handle.catchUp()
+        let regions = try localCluster.store.failoverRegions()
+        var plan = try await plan(refusingAllCallsFor: regions)
+        if let home = try localCluster.store.sharedAccounts.home()?.region, home != localRegion, !plan.standIns.isEmpty
+        {
+            plan.notes.append(
+                "To revoke a key while \(home) is down, promote this region instead, which refuses nobody: "
+                    + "conclave region promote --from \(home)")
+        }
+        return plan
+    }
+
+    func planRemoving(_ name: String) async throws -> StandInPlan {
+        try await localCluster.handle.catchUp()
+        // Without their home, the accounts are shared with no region.
+        let isHome = try localCluster.store.sharedAccounts.home()?.region == name
+        var plan = try await plan(
+            refusingAllCallsFor: localCluster.store.failoverRegions().filter { isHome || $0.name == name })
+        if plan.standIns.contains(where: { $0.region == name }) {
+            plan.notes.append(
+                "To replace a lost \(name) with a new cluster, do not remove it. Once this region is promoted, "
+                    + "'conclave region add \(name)' replaces it, and refuses nobody.")
+        }
+        return plan
+    }
+
+    /// - Parameter rules: Empty for all rules of the region.
+    func planRemoving(_ rules: [StandbyRule], for name: String) async throws -> StandInPlan {
+        try await localCluster.handle.catchUp()
+        let store = localCluster.store
+        let own = try store.standby.records(.outgoing).first { $0.region == name }?.rules ?? []
+        let others = try store.standby.records(.incoming).first { $0.region == name }?.rules ?? []
+        guard let region = try store.failoverRegions().first(where: { $0.name == name }), !own.isEmpty,
+            rules.allSatisfy(own.contains)
+        else { return StandInPlan() }
+        let kept = rules.isEmpty ? [] : own.filter { !rules.contains($0) }
+
+        /// Returns nil if the remaining rules cover the same names.
+        func refusedCalls(leaving remaining: [StandbyRule]) -> String? {
+            guard !remaining.isEmpty else { return Self.allCalls }
+            let uncovered = own.filter { rule in !remaining.contains { $0.includes(rule) } }
+            guard !uncovered.isEmpty else { return nil }
+            let names = uncovered.map { $0.prefix.isEmpty ? "any prefix" : $0.prefix.debugDescription }
+            return "their calls for new names under \(names.joined(separator: ", "))"
+        }
+        // The other region's rules let nobody create a name here, and end with a stand-in's last own rule.
+        let hasTakenPlace = try store.standby.hasTakenPlace(of: name)
+        var standIns: [StandInPlan.StandIn?] = []
+        if let calls = refusedCalls(leaving: hasTakenPlace ? kept : kept + others) {
+            // While a rule remains, the region goes on standing in, and only actual clients are a reason to ask.
+            standIns.append(try await standIn(for: region, refusing: calls, countsTakeover: kept.isEmpty))
+        }
+        if let calls = refusedCalls(leaving: kept + others) {
+            standIns.append(try remoteStandIn(by: name, refusing: calls))
+        }
+        return plan(of: standIns)
+    }
+
+    func planDetaching(_ id: ParameterID) async throws -> StandInPlan {
+        try await localCluster.handle.catchUp()
+        let store = localCluster.store
+        let item = ItemSelector(.parameter, ResourceKey(account: id.account, name: id.name.path))
+        let calls = "their calls for the parameter \(id.name.displayName)"
+        var standIns: [StandInPlan.StandIn?] = []
+        for region in try store.failoverRegions(sharing: id.account)
+        where try store.failoverCoverage(of: item, for: region.name) == .replicated(isReplica: true) {
+            standIns.append(try await standIn(for: region, refusing: calls))
+            standIns.append(try remoteStandIn(by: region.name, refusing: calls))
+        }
+        return plan(of: standIns)
+    }
+
+    private var localRegion: String { localCluster.store.scope.region }
+
+    private static let allCalls = "all their calls"
+
+    private func plan(refusingAllCallsFor regions: [FailoverRegion]) async throws -> StandInPlan {
+        var standIns: [StandInPlan.StandIn?] = []
+        for region in regions { standIns.append(try await standIn(for: region, refusing: Self.allCalls)) }
+        return plan(of: standIns)
+    }
+
+    private func plan(of candidates: [StandInPlan.StandIn?]) -> StandInPlan {
+        let standIns = candidates.compactMap(\.self)
+        return StandInPlan(
+            standIns: standIns,
+            notes: standIns.map {
+                "To keep them served, first set their region and ARNs to \($0.servedBy), or point them at \($0.region)."
+            })
+    }
+
+    /// - Returns: Nil unless this region stands in for `region`.
+    private func standIn(for region: FailoverRegion, refusing calls: String, countsTakeover: Bool = true) async throws
+        -> StandInPlan.StandIn?
+    {
+        let hasTakenOver = try localCluster.store.standby.hasTakenPlace(of: region.name)
+        let clients = try await recentClients(for: region.name)
+        guard hasTakenOver && countsTakeover || !clients.isEmpty else { return nil }
+        return StandInPlan.StandIn(
+            region: region.name, servedBy: localRegion, hasTakenOver: hasTakenOver, refusedCalls: calls,
+            clients: clients.map(StandInPlan.Client.init))
+    }
+
+    /// - Returns: Nil unless the region has reported that it serves this one's clients.
+    private func remoteStandIn(by name: String, refusing calls: String) throws -> StandInPlan.StandIn? {
+        let clients = try localCluster.store.standby.failoverClients(servedBy: .remote, of: name)
+            .recent(at: localCluster.clock())
+        guard !clients.isEmpty else { return nil }
+        return StandInPlan.StandIn(
+            region: localRegion, servedBy: name, hasTakenOver: false, refusedCalls: calls,
+            clients: clients.map(StandInPlan.Client.init))
+    }
+
+    private func recentClients(for name: String) async throws -> [FailoverClient] {
+        let store = localCluster.store
+        let now = localCluster.clock()
+        var clients = try store.standby.failoverClients(servedBy: .local, of: name).all
+        clients += localCluster.component(FailoverClientTracker.self).clients(for: name)
+        // Until the upgrade is finished, no node stores its clients, and only the trails know those of other nodes.
+        if try store.level() < .v0_13 {
+            let since = now.millisecondsSince1970 - FailoverClients.recentMilliseconds
+            clients += await localCluster.component(RegionTrails.self).failoverCalls(for: name, since: since).map {
+                FailoverClient(
+                    arn: $0.fields[.caller] ?? "", address: $0.fields[.address] ?? "",
+                    lastCallAt: Timestamp(millisecondsSince1970: $0.time))
+            }
+        }
+        return FailoverClients(clients).recent(at: now)
+    }
+}
+
+extension StandbyRule {
+    /// Whether this rule covers every name that `other` covers.
+    fileprivate func includes(_ other: StandbyRule) -> Bool {
+        (account == nil || account == other.account) && other.prefix.utf8.starts(with: prefix.utf8)
+    }
+}
