@@ -28,14 +28,13 @@ struct ItemGateTests {
     /// None of these files may answer a failover call with what it lists.
     @Test func `only tasks and the operator's queries list items without a call's gate`() throws {
         let sources = URL(filePath: #filePath).appending(path: "../../../../Sources/Capabilities").standardized
+        let marker = Data(".unrestricted".utf8)
         let found = try FileManager.default.subpathsOfDirectory(atPath: sources.path).filter { path in
-            try path.hasSuffix(".swift")
-                && String(contentsOf: sources.appending(path: path), encoding: .utf8)
-                    .contains(/(through:\s+|ItemGate)\.unrestricted/)
+            try path.hasSuffix(".swift") && Data(contentsOf: sources.appending(path: path)).range(of: marker) != nil
         }
         #expect(
             found.map { URL(filePath: $0).lastPathComponent }.sorted() == [
-                "AuditClient.swift", "AuditHandler.swift", "ListSecretAccess+Folder.swift", "LoginChecks.swift",
+                "AuditClient.swift", "AuditRequests.swift", "ListSecretAccess+Folder.swift", "LoginChecks.swift",
                 "PatternCheck.swift", "SecretNameScanner.swift",
             ])
     }
