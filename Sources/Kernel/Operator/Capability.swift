@@ -31,7 +31,6 @@ package protocol Capability: Sendable {
     static var operatorCommands: [any ParsableCommand.Type] { get }
     /// The requests that the capability handles on the admin socket.
     static var adminRequests: [any AdminRequest.Type] { get }
-    static var adminRoutes: [AdminRoute<Self>] { get }
 
     /// Reads and validates the capability's settings. It must change nothing on disk, since `conclave operator check` calls it.
     static func readSettings(from source: SettingsSource, _ shared: inout SharedSettings) throws(CommandFailure)

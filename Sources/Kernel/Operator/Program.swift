@@ -39,6 +39,6 @@ extension Program {
             CAAdditionsRequest.self, RotateAuthorityRequest.self, VerifyStatesRequest.self, RepairStatesRequest.self,
             CompactRequest.self, ShowClusterAccountRequest.self, SetClusterAccountRequest.self,
         ]
-        return kernelRequests + capabilities.flatMap { $0.requestTypes }
+        return kernelRequests + capabilities.flatMap { $0.adminRequests }
     }
 }

@@ -10,9 +10,8 @@ package struct AdminClient: AdminSender, Sendable {
 
     package init(directory: DataDirectory) { self.directory = directory }
 
-    /// - Returns: The response body.
-    /// - Throws: ``NodeNotRunning``, or ``CommandFailure`` with the node's error message.
-    package func sendRequest(_ request: some AdminRequest) throws -> SecretBytes {
+    /// Sends a request, and returns the response body for ``AdminSender`` to decode.
+    func body(of request: some AdminRequest) throws -> SecretBytes {
         var body: [UInt8] = []
         defer { body.withUnsafeMutableBytes { wipe($0) } }
         try sendRequest(request) { body.append(contentsOf: $0) }

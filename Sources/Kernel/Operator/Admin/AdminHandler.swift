@@ -71,9 +71,6 @@ package struct AdminHandler: Sendable {
 
     private func run<Request: AdminRequest>(_ request: Request) async -> Response {
         do {
-            for capability in node.capabilities {
-                if let response = try await capability.answerByRoute(request) { return response }
-            }
             return Request.response(for: try await request.answer(on: node))
         } catch ProposalFailure.unavailable where RequestArrival.current?.hasStalled == true {
             AuditRecordBuilder.current?.add { $0 = $0.with(.unknown) }

@@ -16,7 +16,7 @@ extension [any AdminRequest.Type] {
     /// that a long line is not parsed once for each.
     package func parse(_ line: Data) -> (any AdminRequest)? {
         guard let path = try? JSONDecoder().decode(LinePath.self, from: line).names else { return nil }
-        return lazy.filter { path.starts(with: $0.path) }.compactMap { $0.init(line: line) }.first
+        return first { path.starts(with: $0.path) }?.init(line: line)
     }
 }
 
@@ -36,21 +36,16 @@ private struct RequestLine<Request: AdminRequest>: Codable {
 
     init(from decoder: any Decoder) throws {
         let names = Request.path.map(MemberName.init(stringValue:))
-        guard let last = names.last else {
-            request = try Request(from: decoder)
-            return
-        }
         var object = try decoder.container(keyedBy: MemberName.self)
         for name in names.dropLast() { object = try object.nestedContainer(keyedBy: MemberName.self, forKey: name) }
-        request = try object.decode(Request.self, forKey: last)
+        request = try object.decode(Request.self, forKey: names[names.count - 1])
     }
 
     func encode(to encoder: any Encoder) throws {
         let names = Request.path.map(MemberName.init(stringValue:))
-        guard let last = names.last else { return try request.encode(to: encoder) }
         var object = encoder.container(keyedBy: MemberName.self)
         for name in names.dropLast() { object = object.nestedContainer(keyedBy: MemberName.self, forKey: name) }
-        try object.encode(request, forKey: last)
+        try object.encode(request, forKey: names[names.count - 1])
     }
 }
 

@@ -10,12 +10,12 @@ package protocol AdminSender {
 
 extension AdminSender {
     package func send<Request: AdminRequest>(_ request: Request) throws where Request.Answer == Void {
-        _ = try adminClient.sendRequest(request)
+        _ = try adminClient.body(of: request)
     }
 
     package func send<Request: AdminRequest>(_ request: Request) throws -> SecretBytes
     where Request.Answer == SecretBytes {
-        try adminClient.sendRequest(request)
+        try adminClient.body(of: request)
     }
 
     package func send<Request: AdminRequest>(_ request: Request) throws -> Request.Answer
@@ -29,7 +29,7 @@ extension AdminSender {
     package func sendIgnoringUnreadableAnswer<Request: AdminRequest, Value: Codable>(_ request: Request) throws
         -> Value? where Request.Answer == Value?
     {
-        let json = try adminClient.sendRequest(request)
+        let json = try adminClient.body(of: request)
         return try? JSONText.value(Value.self, from: json)
     }
 
@@ -37,7 +37,7 @@ extension AdminSender {
     package func sendKeepingJSON<Request: AdminRequest>(_ request: Request) throws -> (
         answer: Request.Answer, json: SecretBytes
     ) where Request.Answer: Codable {
-        let json = try adminClient.sendRequest(request)
+        let json = try adminClient.body(of: request)
         do {
             return (try JSONText.value(Request.Answer.self, from: json.count == 0 ? .init(utf8: "null") : json), json)
         } catch is DecodingError {

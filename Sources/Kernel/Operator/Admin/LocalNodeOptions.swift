@@ -15,15 +15,11 @@ package struct LocalNodeOptions: ParsableArguments, AdminSender {
     package var directory: DataDirectory { get throws(CommandFailure) { try DataDirectory(flag: dataDir) } }
     package var adminClient: AdminClient { get throws { AdminClient(directory: try directory) } }
 
-    package func sendRequest(_ request: some AdminRequest) throws -> SecretBytes {
-        try AdminClient(directory: DataDirectory(flag: dataDir)).sendRequest(request)
-    }
-
     /// Sends a request, and prints its answer as text, or the node's JSON.
     package func sendAndPrint<Request: AdminRequest>(_ request: Request, text: (Request.Answer) throws -> String) throws
     where Request.Answer: Codable {
         // The JSON is not decoded, so that it is printed even if the node is of another release.
-        if format == .json { return FileHandles.print(try adminClient.sendRequest(request)) }
+        if format == .json { return FileHandles.print(try adminClient.body(of: request)) }
         FileHandles.print(try text(send(request)))
     }
 
