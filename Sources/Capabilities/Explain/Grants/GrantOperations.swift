@@ -260,7 +260,7 @@ enum DeleteAccessGrant: GrantChange {
     private static func recordOffboarding(of person: AccessGrant.Grantee, _ call: Call) throws(APIError)
         -> Reply<ClosureOutput>
     {
-        guard try call.store.runQuery({ try $0.canStoreIdentities(of: .v0_13) }) else {
+        guard try call.store.runQuery({ try AccountIdentities.isSupported(.v0_13, in: $0) }) else {
             throw APIError(
                 .invalidRequest, "OffboardedPerson needs release 0.13.0 on all nodes and regions. Finish the upgrade.")
         }

@@ -103,7 +103,7 @@ enum ListAccessGrants: Operation {
         let sources = try call.services.identities.account(call.account).map {
             try GranteeAccess(identities: $0.identities, store: store, call: call).sources(kind: kind, name: name)
         }
-        let recordsRevocations = try store.canStoreIdentities(of: .v0_12)
+        let recordsRevocations = try AccountIdentities.isSupported(.v0_12, in: store)
         return ClosureOutput { json in
             json.member("RecordsRevocations", recordsRevocations)
             json.array("GranteeAccess", OtherRights.shortened(sources ?? [])) { $0.string($1) }

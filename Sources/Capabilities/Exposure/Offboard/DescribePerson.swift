@@ -199,9 +199,9 @@ struct DescribePerson: AdminQuery {
             guard let identities = try services.identities.account(id)?.identities else { continue }
             access.addGrants(of: identities, in: id, otherNames: found?.otherNames ?? [])
         }
-        if try !store.canStoreIdentities(of: .v0_13) { access.declaredNames = nil }
+        if try !AccountIdentities.isSupported(.v0_13, in: store) { access.declaredNames = nil }
         if access.grants.contains(where: { $0.managedBy != nil }) {
-            access.recordsRevocations = try store.canStoreIdentities(of: .v0_12)
+            access.recordsRevocations = try AccountIdentities.isSupported(.v0_12, in: store)
         }
         return access
     }

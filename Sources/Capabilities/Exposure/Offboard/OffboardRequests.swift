@@ -58,7 +58,7 @@ struct RemovePersonalGrantsRequest: AdminRequest {
                 isDone = identities.removeGrants(max: batchSize) { $0.grantee.isSame(as: grantee) }.count < batchSize
                 let (store, now) = (services.state.store, services.now().millisecondsSince1970 / 1_000)
                 try identities.trackRevocations(since: old, by: "an operator", at: now, in: store)
-                if isDone, try store.canStoreIdentities(of: .v0_13) {
+                if isDone, try AccountIdentities.isSupported(.v0_13, in: store) {
                     identities.recordOffboarding(of: grantee, by: "an operator", at: now)
                 }
             }

@@ -11,7 +11,7 @@ extension AccountIdentities {
     package mutating func trackRevocations(
         since old: AccountIdentities, by caller: String, at now: Int64, in store: StateStore
     ) throws {
-        try trackRevocations(since: old, by: caller, at: now, isSupported: store.canStoreIdentities)
+        try trackRevocations(since: old, by: caller, at: now, isSupported: { try Self.isSupported($0, in: store) })
     }
 
     /// - Parameter isSupported: Whether all nodes, and all regions that share the account, have a level.
@@ -36,14 +36,12 @@ extension AccountIdentities {
     }
 }
 
-extension StateStore {
-    /// Whether all nodes, and all regions that share an account, have a level.
-    package func canStoreIdentities(of level: FeatureLevel) throws -> Bool {
-        try self.level() >= level && downstreamClusters(below: level).isEmpty
-    }
-}
-
 extension AccountIdentities {
+    /// Whether all nodes, and all regions that share an account, have a level.
+    package static func isSupported(_ level: FeatureLevel, in store: StateStore) throws -> Bool {
+        try store.level() >= level && store.downstreamClusters(below: level).isEmpty
+    }
+
     /// Keeps the files that name a person from giving them anything new. It needs feature level 12.
     ///
     /// - Parameter now: In seconds since 1970.
