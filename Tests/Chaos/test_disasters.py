@@ -14,6 +14,7 @@ from harness.disasters.__main__ import parse_arguments
 from harness.disasters.coverage import Coverage
 from harness.disasters.expected import KNOWN_FAULTS, Expectations
 from harness.disasters.generator import generate
+from harness.disasters.guard_scripts import STATES
 from harness.disasters.ledger.records import ACCESS, VALUE, Check, Fact, Violation
 from harness.disasters.plans import named_losses
 from harness.disasters.script import GRAMMAR, OPTIONS, Script
@@ -156,12 +157,40 @@ def test_seeds_repeat_and_draw_every_step():
 @pytest.mark.parametrize("command", ["recover", "salvage"])
 def test_seeds_draw_each_fate_of_the_other_nodes_with_and_without_a_lag(command):
     drawn = set()
-    for seed in range(300):
+    for seed in range(500):
         steps = generate(seed, 20).steps
         for index, step in enumerate(steps):
             if step.name == command:
                 drawn.add((step["others"], any(earlier.name == "kill" for earlier in steps[:index][-7:])))
     assert drawn == set(product(OPTIONS["others"][0].split("|"), (False, True)))
+
+
+def test_seeds_draw_each_guarded_command_with_and_without_confirmation_and_then_settle():
+    drawn = set()
+    for script in (generate(seed, 50) for seed in range(100)):
+        names = [step.name for step in script.steps]
+        for index, step in enumerate(script.steps):
+            if step.name in STATES:
+                drawn.add((step.name, step["confirm"]))
+                assert len(script.sizes) == 2 and "settle" in names[index : index + 4]
+    assert drawn == set(product(STATES, ("no", "yes")))
+
+
+def test_short_seed_draws_no_guarded_command():
+    # Earlier releases also run this seed, and would skip such a command.
+    assert STATES.keys().isdisjoint(step.name for step in generate(SHORT_SEED, 50).steps)
+
+
+def test_seeds_restore_no_moment_of_an_earlier_pairing():
+    for seed in range(300):
+        moments = {"start", "latest"}
+        for step in generate(seed, 50).steps:
+            if step.name in ("remove-region", "replace-primary"):
+                moments = {"latest"}
+            elif step.name == "mark":
+                moments.add(step.target)
+            elif step.name in ("restore", "practice", "undo"):
+                assert step.target in moments, seed
 
 
 def test_manual_names_seeds_that_draw_the_steps_of_their_faults():
@@ -230,4 +259,4 @@ def test_pair_counts_only_while_a_fault_with_an_effect_is_in_force():
     coverage.in_force.clear()
     coverage.command_ran("rejoin", 0)
     assert set(coverage.pairs) == {("promote", "cut"), ("promote", "interrupt"), ("rejoin", "none")}
-    assert "2 of 176 pairs" in str(coverage)
+    assert "2 of 272 pairs" in str(coverage)

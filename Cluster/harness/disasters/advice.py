@@ -1,4 +1,4 @@
-"""The operator who runs the fixes that `conclave status` prints, and adds only what a person knows."""
+"""The operator who runs the fixes that `status` and other commands print, and adds only what a person knows."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from botocore.exceptions import ClientError
 
 from ..system import HarnessError
 from . import recoveries
-from .commands import switch_over_to
+from .commands import promote, switch_over_to
 from .ledger.health import check_fixes, check_notified, refused_region
 from .ledger.records import ACCESS, PARAMETERS, PASSWORD, VALUE, Fact, Recovery, Violation
 from .reader import item_named
 from .rescue import rescue
-from .script import ROLES, NotApplicable, Step
+from .script import NotApplicable, Step
 from .site import Finding, Result, Site
 from .workload import Workload
 from .world import REGIONS, World, holds_within
@@ -42,6 +42,8 @@ STEP_FINDINGS = {
     ),
 }
 COMMAND = re.compile(r"(?:^|: |&& )((?:conclave|aws|rm) .*?)(?= ; | && |$)")
+# A command in a message, after the words that say where to run it, or quoted and followed by "here".
+MESSAGE_STEP = re.compile(r"([^.\n]*): (?:sudo )?(conclave [^\n]*)|'(conclave [^']*)' here")
 # Commands that only show something, and the runner, which the operator starts anyway.
 NEEDLESS = re.compile(r"conclave (region (standby )?list|rotation show|function runner|cluster status)|aws sts ")
 
@@ -104,6 +106,14 @@ class Operator:
         has_come = holds_within(int(step["seconds"]), lambda: step.target in site.finding_codes(), every=2)
         return "" if has_come else "no such finding"
 
+    def follow_message(self, site: Site, message: str) -> None:
+        """Runs the steps that a command or a refused call has printed in one region of a pair."""
+        (other,) = self._world.others(site)
+        for where, command, quoted in MESSAGE_STEP.findall(message):
+            place = other if re.search(rf"\bthere\b|new cluster|(in|of) {other.region}", where, re.IGNORECASE) else site
+            for words in map(without_data_directory, commands_in(command or quoted)):
+                self._world.say(f"  {place}$ {' '.join(words)} {self._run_on_node(place, words[1:])}")
+
     def read_findings(self, sites: Collection[Site]) -> list[tuple[Site, Finding]]:
         rows = [(site, finding) for site in sites if site.live_nodes for finding in site.findings()]
         if all(site.has_succession for site in self._world.production):
@@ -119,6 +129,9 @@ class Operator:
         for site, finding in findings:
             if finding.severity == "critical":
                 self._await_notification(site, finding)
+        if world.is_unpaired:
+            # The operator wants the pair back, and so ignores the advice for a region that stays alone.
+            findings = [row for row in findings if "conclave region token create" in row[1].advice]
         has_acted = False
         for site, finding in findings:
             place = self._place(site, finding)
@@ -170,6 +183,8 @@ class Operator:
         if "If you know that the region has not taken over" in text:
             standby = world.in_region(finding.subject.split()[-1])
             return site.region == world.primary.region and not world.are_linked(site, standby)
+        if finding.code == "failover-calls-refused" and "Only if it is lost" in text:
+            return site is not world.primary and not world.are_linked(site, world.primary)
         if finding.code in ("standby-name-conflict", "rotation-login-refused", "rotation-failing", "rotation-lockout"):
             return site is not world.copy and (site is world.primary or finding.code == "standby-name-conflict")
         # A node that is down will return, so the operator removes none.
@@ -178,6 +193,10 @@ class Operator:
     def _do_manual_part(self, site: Site, finding: Finding) -> None:
         world = self._world
         item = item_named(finding.subject)
+        if world.is_unpaired and world.are_linked(site, other := world.others(site)[0]):
+            world.say(f"  {finding.code} in {site}: {site} and {other} are paired again")
+            world.pair(site, other)
+            return
         if "conclave operator resume" in finding.advice or "conclave region promote --from" in finding.advice:
             return
         if finding.code in ("rotation-login-refused", "rotation-failing") or (
@@ -204,7 +223,7 @@ class Operator:
         named = frozenset(Fact(item, aspect) for aspect in (VALUE, ACCESS))
         world.history.recoveries.append(Recovery("overwrite", kept.name, dropped.name, time.time(), named))
         if item in PARAMETERS:
-            deletion = Step("delete", item, {"in": ROLES[world.production.index(dropped)]})
+            deletion = Step("delete", item, {"in": world.role_of(dropped)})
             with suppress(NotApplicable):
                 world.say(f"  standby-name-conflict in {site}: {deletion} {self._workload.delete(deletion)}")
 
@@ -262,8 +281,20 @@ class Operator:
             result = site.run(command)
             world.await_deliveries(site)
             return result.summary
-        arguments = without_data_directory(command)[1:]
+        return self._run_on_node(site, without_data_directory(command)[1:], interrupt)
+
+    def _run_on_node(self, site: Site, arguments: list[str], interrupt: int = 0) -> str:
+        world = self._world
         name, rest = " ".join(arguments[:2]), arguments[2:]
+        is_takeover = site is not world.primary and not world.are_linked(site, world.primary)
+        if name == "region promote" and is_takeover and world.has_run_guarded_command:
+            # Each advice for a lost primary says to stop its nodes first.
+            world.primary.stop()
+            return promote(world, Step("promote", world.role_of(site)))
+        if name == "cluster authority":
+            return world.hand_out_ca_file(site).summary
+        if arguments[:3] == ["region", "accounts", "replace"]:
+            return site.operate(*arguments, "--accept-data-loss").summary
         if name == "region switch-over":
             return switch_over_to(world, site, world.in_region(rest[1]))
         recovering: dict[str, Callable[[], Result]] = {
@@ -276,7 +307,10 @@ class Operator:
         }
         if "--every" in arguments:
             return recoveries.schedule_backups(site, rest[1:]).summary
-        return (recovering[name]() if name in recovering else site.operate(*arguments)).summary
+        if name in recovering:
+            return recovering[name]().summary
+        result = site.operate(*arguments)
+        return (site.operate(*arguments, "--yes") if result.has_asked else result).summary
 
     def _remove(self, path: Path) -> None:
         if not path.resolve().is_relative_to(self._world.shared.folder.resolve()):

@@ -5,9 +5,10 @@ from __future__ import annotations
 from botocore.exceptions import BotoCoreError, ClientError
 
 from .ledger.health import check_removal_advice
-from .ledger.records import Check, Violation
+from .ledger.records import LOGIN, Check, Violation
 from .script import CannotContinue, Step
-from .site import Site, SiteNode
+from .site import ADMINISTRATOR, Site, SiteNode
+from .workload import Workload
 from .world import World, holds_within
 
 RESTART_SECONDS = 45
@@ -23,9 +24,9 @@ def restart(world: World, step: Step) -> None:
 
 def _restart_node(world: World, site: Site, node: SiteNode) -> None:
     node.restart()
-    if holds_within(RESTART_SECONDS, lambda: node.is_healthy and not _read_error(node) and world.is_green(), every=1):
+    if holds_within(RESTART_SECONDS, lambda: node.is_healthy and not read_error(node) and world.is_green(), every=1):
         return
-    problems = [_read_error(node), *(finding.text for other in world.production for finding in other.findings())]
+    problems = [read_error(node), *(finding.text for other in world.production for finding in other.findings())]
     if any(problems):
         causes = frozenset(site.backup_faults.keys() & {"jump"})
         details = f"{node} of {site}: {' '.join(filter(None, problems))}"
@@ -36,7 +37,7 @@ def _restart_node(world: World, site: Site, node: SiteNode) -> None:
 def judge_blocked_node(world: World, site: Site, node: SiteNode) -> None:
     """Judges what the cluster says about a node that cannot dial out. All its nodes run."""
     site.judge.await_verdicts()
-    if site.is_healthy() and not node.is_superseded and (error := _read_error(node)):
+    if site.is_healthy() and not node.is_superseded and (error := read_error(node)):
         details = f"`cluster status` of {site} counts {node}, where a read fails: {error}"
         world.report([Violation(Check.HEALTHY_NODE_FAILS, site.name, details, frozenset(["block"]))], site)
     world.report(check_removal_advice(site.name, [finding.advice for finding in site.findings()]), site)
@@ -45,10 +46,22 @@ def judge_blocked_node(world: World, site: Site, node: SiteNode) -> None:
 def judge_green_regions(world: World) -> None:
     """The application's name may point at any settled region."""
     for site in world.production:
-        if error := _read_error(site.node):
+        if error := read_error(site.node):
             world.report(
                 [Violation(Check.HEALTHY_NODE_FAILS, site.name, f"{site} is green, and answers: {error}")], site
             )
+
+
+def judge_one_name(world: World, workload: Workload) -> None:
+    """With the name at the primary, an administrator who has kept the first settings changes a secret and a user."""
+    site = world.primary
+    errors = [workload.last_error] if workload.tag(Step("tag", LOGIN), ADMINISTRATOR) else []
+    try:
+        site.node.client("iam", ADMINISTRATOR).tag_user(UserName="guest", Tags=[{"Key": "note", "Value": site.name}])
+    except (BotoCoreError, ClientError) as error:
+        errors.append(str(error))
+    world.report(Violation(Check.NAME_DOES_NOT_SERVE, site.name, f"{site} answers: {error}") for error in errors)
+    world.await_deliveries(site)
 
 
 def report_false_all_clears(world: World) -> None:
@@ -61,7 +74,7 @@ def report_false_all_clears(world: World) -> None:
             world.report([Violation(Check.HEALTHY_NODE_FAILS, site.name, f"in {site}, {found}", causes)], site)
 
 
-def _read_error(node: SiteNode) -> str:
+def read_error(node: SiteNode) -> str:
     try:
         node.read_as_application()
     except (BotoCoreError, ClientError) as error:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 COMMANDS = (
     *("switch-over", "promote", "rejoin", "restore", "recover", "salvage"),
     *("practice", "resume", "compare", "undo", "rotate-keys"),
+    *("leave-accounts", "remove-rule", "remove-region", "promote-returned", "revoke-in-outage", "replace-primary"),
 )
 FAULTS = (
     *("kill", "pause", "stall", "cut", "block", "skew", "jump", "split"),
@@ -59,7 +60,7 @@ class Coverage:
         for command in COMMANDS:
             counts = [*(self.pairs[command, fault] for fault in columns), self.refusals[command]]
             rows.append([command, *(count or "-" for count in counts)])
-        lines = [f"{row[0]:12}" + "".join(f"{cell:>10}" for cell in row[1:]) for row in rows]
+        lines = [f"{row[0]:16}" + "".join(f"{cell:>10}" for cell in row[1:]) for row in rows]
         met = sum(fault != "none" for _, fault in self.pairs)
         lines.append(f"{met} of {len(COMMANDS) * len(FAULTS)} pairs of a command and a fault have met.")
         return "\n".join([*lines, f"{self.judged_reads} reads have tested a healthy node."])

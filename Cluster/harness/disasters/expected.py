@@ -94,6 +94,9 @@ _FAULTS_OF_0_12 = {
         Symptom(Check.REVERT_LOSS_UNLISTED, "salvage"),
         Symptom(Check.NEWER_BACKUP_UNNAMED, "salvage"),
     ],
+    "leave-stops-the-application": [
+        Symptom(Check.CLIENTS_STOPPED, cause) for cause in ("leave-accounts", "remove-rule", "remove-region")
+    ],
     "resumed-copy-ships-unreported": [Symptom(Check.RESUMED_COPY_NOT_REPORTED, "copy-resume")],
 }
 KNOWN_FAULTS = {"0.10.0": _FAULTS_OF_0_10, "0.11.0": _FAULTS_OF_0_11, "0.12.0": _FAULTS_OF_0_12}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 from collections import Counter
 
+from .guard_scripts import STATES, draw_guarded, swaps_roles
 from .script import GRAMMAR, ROLES, Script, Step
 
 # The probability that a seed enables each optional step. Leaving steps out lets the others meet more often.
@@ -19,6 +20,9 @@ ENABLED = {
 MACHINE_FAULTS_ENABLED = {"revert": 0.55, "clone": 0.3, "block": 0.6, "jump": 0.3}
 # The same holds for these, which give a region three nodes.
 LONE_SURVIVORS_ENABLED = {"recover": 0.45, "salvage": 0.25}
+# The same holds for the commands that could stop the application: the probability that a seed with two regions enables
+# them, and that it then draws one in place of a fault or another command.
+GUARDED_ENABLED, GUARDED_DRAWN = 0.5, 0.2
 CALL_WEIGHTS = {
     "put": 8,
     "delete": 1,
@@ -53,11 +57,15 @@ class Generator:
         if LONE_SURVIVORS_ENABLED.keys() - self._disabled:
             large = self._split_random.choice((0, 0, 0, 1))
             self.sizes = tuple(3 if index == large else size for index, size in enumerate(self.sizes))
+        self._guard_random = random.Random(f"consent {seed}")
+        self._has_guarded = self._guard_random.random() < GUARDED_ENABLED and len(self.sizes) == 2
         self._roles = ROLES[: len(self.sizes)]
         # By role, whether its cluster has a "spare" node, an "image", and has had a "jump".
         self._traits = {role: {"spare"} if size > 1 else set() for role, size in zip(self._roles, self.sizes)}
         self._is_settled = True
         self._moments = ["start"]
+        # The index of the first moment with the present pairing. A restore to an earlier one would not be accepted.
+        self._first_moment = 0
         # The faults in force, as (name, role).
         self._faults: set[tuple[str, str]] = set()
         # The commands that a promotion or a restore has made necessary.
@@ -73,6 +81,8 @@ class Generator:
         is_primary_down = self._has("kill", "pause", "destroy", role="primary")
         is_call = self._calls_left > 0 and not is_primary_down
         self._calls_left = self._calls_left - 1 if is_call else self._random.choice(CALL_COUNTS)
+        if not is_call and self._has_guarded and self._guard_random.random() < GUARDED_DRAWN:
+            return self._guarded_command()
         weights = CALL_WEIGHTS if is_call else self._weights()
         names = [name for name in weights if name not in self._disabled]
         (name,) = self._random.choices(names, [weights[name] / (1 + self._counts[name] / 2) for name in names])
@@ -120,6 +130,20 @@ class Generator:
         if resumes_first and step["links"] == "up":
             return [*steps, *ending, Step("resume"), Step("return")]
         return steps + draw.sample([*ending, Step("return")], len(ending) + 1)
+
+    def _guarded_command(self) -> list[Step]:
+        names = list(STATES)
+        (name,) = self._guard_random.choices(names, [1 / (1 + self._counts[name]) for name in names])
+        self._counts[name] += 1
+        steps = [Step("settle")] * (not self._is_settled) + draw_guarded(name, self._guard_random, self._calls)
+        if name in ("remove-region", "replace-primary"):
+            self._first_moment = len(self._moments)
+            steps.append(Step("mark", self._target("mark")))
+            for traits in self._traits.values():
+                traits.discard("image")
+        for step in steps:
+            self._track(Step("promote", "standby") if swaps_roles(step) else step)
+        return steps
 
     def _preparations(self, step: Step) -> list[Step]:
         """A clone starts beside a green cluster, from an older image or a current one."""
@@ -196,7 +220,7 @@ class Generator:
         if name == "mark":
             return f"t{len(self._moments)}"
         if name in ("restore", "practice", "undo"):
-            return choose(self._moments[-3:] + ([] if name == "undo" else ["latest"]))
+            return choose(self._moments[self._first_moment :][-3:] + ([] if name == "undo" else ["latest"]))
         if name in ("switch-over", "promote"):
             return choose(self._roles[1:])
         if name in ("image", *MACHINE_FAULTS_ENABLED, *LONE_SURVIVORS_ENABLED):

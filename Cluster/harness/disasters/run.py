@@ -15,15 +15,16 @@ from .. import clock
 from ..network import LoopbackNetwork
 from ..program import Program
 from ..system import HarnessError
-from . import all_clears, commands, machines, recoveries, restores, succession, survivors
+from . import all_clears, commands, guards, machines, recoveries, restores, succession, survivors
 from .advice import Operator
 from .coverage import FAULTS
 from .damage import damage_backup, damage_node
 from .expected import Expectations
 from .faults import Faults
 from .ledger.records import Check, Violation
+from .replacement import replace_primary
 from .script import CannotContinue, NotApplicable, Script, Step
-from .settling import settle
+from .settling import follow_until_served, settle
 from .setup import set_up
 from .site import Infrastructure, version_of
 from .workload import Workload
@@ -33,6 +34,7 @@ from .world import REGIONS, World
 OBSERVED_STEPS = (
     *("switch-over", "promote", "restore", "follow", "restart"),
     *("destroy", "return", "revert", "clone", "jump", "heal", "recover", "salvage"),
+    *("promote-returned", "revoke-in-outage", "replace-primary"),
 )
 
 
@@ -169,7 +171,15 @@ def _actions(world: World, workload: Workload) -> dict[str, Callable[[Step], str
         "schedule-copy": lambda _: recoveries.schedule_backups(world.serving("copy")).summary,
         "undo": partial(commands.undo, world),
         "rotate-keys": partial(commands.rotate_keys, world),
-        "follow": operator.follow,
+        "leave-accounts": partial(guards.end_stand_in, world),
+        "remove-rule": partial(guards.end_stand_in, world),
+        "remove-region": partial(guards.end_stand_in, world),
+        "promote-returned": partial(guards.promote_returned, world, operator),
+        "revoke-in-outage": partial(guards.revoke_in_outage, world, workload, operator),
+        "replace-primary": partial(replace_primary, world, operator),
+        "follow": lambda step: (
+            follow_until_served(world, operator) if step.target == "refusals" else operator.follow(step)
+        ),
         "await": operator.await_finding,
-        "settle": lambda _: settle(world, faults, operator),
+        "settle": lambda _: settle(world, workload, faults, operator),
     }

@@ -31,6 +31,7 @@ OPTIONS = {
     "address": ("same|new", "same"),
     "mode": ("advised|keep-restored|separate", "advised"),
     "interrupt": ("[0-3]", "0"),
+    "confirm": ("no|yes", "no"),
 }
 # The pattern of each step's target, and its options.
 GRAMMAR = {
@@ -73,7 +74,13 @@ GRAMMAR = {
     "schedule-copy": ("", ""),
     "undo": (_MOMENT, "prefix by interrupt"),
     "rotate-keys": (_ROLE, "interrupt"),
-    "follow": ("|copy", ""),
+    "leave-accounts": ("primary|standby", "confirm"),
+    "remove-rule": ("primary|standby", "confirm"),
+    "remove-region": ("primary|standby", "confirm"),
+    "promote-returned": ("", "confirm"),
+    "revoke-in-outage": ("|".join(ACCESS_KEYS), "confirm"),
+    "replace-primary": ("", "confirm"),
+    "follow": ("|copy|refusals", ""),
     "settle": ("", ""),
     # Seeds do not draw this one. It makes a script independent of the machine's speed.
     "await": ("[a-z-]+", "in seconds"),

@@ -5,14 +5,15 @@ from __future__ import annotations
 import time
 
 from .advice import Operator
-from .all_clears import judge_green_regions
+from .all_clears import judge_green_regions, judge_one_name, read_error
 from .faults import Faults
 from .ledger.health import check_green_regions, check_revert_resumed, lasting_finding
-from .ledger.records import LOGIN, Violation
+from .ledger.records import LOGIN, Check, Violation
 from .restores import restore
-from .script import CannotContinue, Step
+from .script import CannotContinue, NotApplicable, Step
 from .site import Finding, Site
 from .survivors import may_return, return_former_members
+from .workload import Workload
 from .world import GRACE_SECONDS, World
 
 POLL_SECONDS = 2
@@ -23,7 +24,7 @@ FINDING_SECONDS = 75
 SETTLE_SECONDS = 300
 
 
-def settle(world: World, faults: Faults, operator: Operator) -> None:
+def settle(world: World, workload: Workload, faults: Faults, operator: Operator) -> None:
     world.discard_copy()
     faults.heal()
     if any(site.is_destroyed for site in world.production):
@@ -35,6 +36,10 @@ def settle(world: World, faults: Faults, operator: Operator) -> None:
     _follow_until_green(world, operator)
     operator.check_login(world.primary, has_finding=False)
     judge_green_regions(world)
+    if world.has_run_guarded_command:
+        judge_one_name(world, workload)
+    world.has_run_guarded_command = False
+    world.shared.refusing_regions.clear()
     for site in world.production:
         if site.origin and site.lost_by_revert:
             # No resume has named these losses.
@@ -48,11 +53,37 @@ def settle(world: World, faults: Faults, operator: Operator) -> None:
     world.coverage.in_force.clear()
 
 
+def follow_until_served(world: World, operator: Operator) -> None:
+    """Follows only the finding about refused failover calls, while the faults last."""
+    sites = [site for site in map(world.in_region, world.shared.refusing_regions) if site.has_majority]
+    if not sites:
+        raise NotApplicable("no region refuses the application")
+    operator.forget_fixes()
+    deadline = time.monotonic() + FINDING_SECONDS
+    while refusals := _refusals(world):
+        findings = [row for row in operator.read_findings(sites) if row[1].code == "failover-calls-refused"]
+        if time.monotonic() > deadline:
+            world.report(_violations(world, findings) if findings else refusals)
+            raise CannotContinue("the application stays refused")
+        operator.fix(findings)
+        time.sleep(POLL_SECONDS)
+
+
+def _refusals(world: World) -> list[Violation]:
+    """Reads as the application in the regions that may refuse it. They must then report the refusal."""
+    return [
+        Violation(Check.HEALTHY_NODE_FAILS, site.name, f"{site} does not report that it answers: {error}")
+        for site in map(world.in_region, world.shared.refusing_regions)
+        if site.has_majority and (error := read_error(site.node))
+    ]
+
+
 def _follow_until_green(world: World, operator: Operator) -> None:
     operator.forget_fixes()
     started = changed = time.monotonic()
     previous: set[tuple[Site, str]] = set()
     while True:
+        refusals = _refusals(world)
         findings = operator.read_findings(world.production)
         if (current := {(site, finding.code) for site, finding in findings}) != previous:
             previous, changed = current, time.monotonic()
@@ -62,7 +93,7 @@ def _follow_until_green(world: World, operator: Operator) -> None:
         if not findings and is_finding_likely and time.monotonic() - changed < GRACE_SECONDS:
             time.sleep(GRACE_SECONDS)
             continue
-        violations = _violations(world, findings)
+        violations = refusals if refusals and not findings else _violations(world, findings)
         if not violations and (is_overdue or _login_has_settled(world)):
             break
         if is_overdue:

@@ -13,7 +13,7 @@ from support.runner import write_credentials
 from ..system import HarnessError, wait_for
 from .ledger.records import ACCESS, ACCESS_KEYS, ALLOWED, LOGIN, PARAMETERS, SECRETS, TAG, Fact, State
 from .script import Step
-from .site import APPLICATION, TIMEOUT_SECONDS, Result, Site
+from .site import ADMINISTRATOR, APPLICATION, TIMEOUT_SECONDS, Result, Site
 from .workload import KEY_ALIAS, Workload
 from .world import REGIONS, World
 
@@ -47,6 +47,7 @@ def _start_nodes(world: World) -> None:
     for site in world.production:
         made = site.program.init(site.node.data, site.region, site.node.peer_address, [])
         world.shared.keys.setdefault("root", (made["access_key_id"], made["secret_access_key"]))
+        world.shared.keys[ADMINISTRATOR] = world.shared.keys["root"]
         shutil.copy(site.node.data / "seal.key", site.seal_key)
         site.node.start()
     for site in world.production:
@@ -80,26 +81,28 @@ def _connect_regions(world: World) -> None:
     for site in standbys:
         _require(site.operate("region", "accounts", "follow", primary.region))
         _require(primary.operate("region", "accounts", "share", site.region))
-    wait_for(lambda: all(map(_follows_accounts, standbys)), TIMEOUT_SECONDS, "the accounts to arrive", every=0.3)
+    wait_for(lambda: all(map(follows_accounts, standbys)), TIMEOUT_SECONDS, "the accounts to arrive", every=0.3)
     for site in world.production:
-        kms = site.node.client("kms")
-        kms.create_alias(AliasName=KEY_ALIAS, TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+        create_customer_key(site)
     # A takeover reverses only the rule between its two regions, so two standbys need rules for each other.
     for source, target in [*((primary, site) for site in standbys), *permutations(standbys, 2)]:
         _require(source.operate("region", "standby", "add", target.region))
 
 
+def create_customer_key(site: Site) -> None:
+    kms = site.node.client("kms")
+    kms.create_alias(AliasName=KEY_ALIAS, TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+
+
 def _configure_application(world: World) -> None:
     if any(site.release < (0, 12) for site in world.production):
         return
-    bundle = world.primary.run(["conclave", "cluster", "authority", "--data-dir", world.primary.node.data])
-    _require(bundle)
     ca_file = world.shared.folder / "application-ca.pem"
-    ca_file.write_text(bundle.stdout)
     world.shared.application_settings.update(region=world.primary.region, ca_file=str(ca_file))
+    _require(world.hand_out_ca_file(world.primary))
 
 
-def _follows_accounts(site: Site) -> bool:
+def follows_accounts(site: Site) -> bool:
     return all(row["state"] == "follows" for row in site.operate("region", "accounts", "show").json["accounts"])
 
 

@@ -10,7 +10,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cache
@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from botocore.config import Config
-from botocore.exceptions import ClientError
+from botocore.exceptions import BotoCoreError, ClientError
 
 from support.runner import running_runner
 
@@ -39,6 +39,8 @@ TIMEOUT_SECONDS = 120
 CLIENT_CONFIG = Config(retries={"total_max_attempts": 1}, connect_timeout=20, read_timeout=20, proxies={})
 # The user who has only a read grant.
 APPLICATION = "application"
+# The account's root, with the application's first settings.
+ADMINISTRATOR = "administrator"
 # Why a superseded cluster, or a region that its standby has taken over from, turns clients away.
 SUPERSEDED = re.compile("successor has replaced|has taken over")
 
@@ -61,6 +63,8 @@ class Infrastructure:
     log: Callable[[str], None]
     # The region and the CA file that the application keeps throughout the run. Empty beside a release before 0.12.0.
     application_settings: dict[str, str] = field(default_factory=dict)
+    # The regions that may refuse the application until they have settled, because the operator has confirmed that.
+    refusing_regions: set[str] = field(default_factory=set)
 
 
 @dataclass(frozen=True)
@@ -73,6 +77,11 @@ class Result:
     @property
     def was_killed(self) -> bool:
         return self.status == -9
+
+    @property
+    def has_asked(self) -> bool:
+        """Whether the command has shown a plan, and wants --yes."""
+        return self.status == 1 and "add --yes to carry out the plan" in self.stderr
 
     @property
     def json(self) -> dict[str, Any]:
@@ -115,11 +124,12 @@ class SiteNode(Node):
         self._seal_key = site.seal_key
         self._keys = shared.keys
         self._application_settings = shared.application_settings
+        self._refusing_regions = shared.refusing_regions
         self._clients: dict[tuple[str, str, bool], Any] = {}
 
     def client(self, service: str = "secretsmanager", user: str = "root", *, is_stale: bool = False) -> Any:
         if (service, user, is_stale) not in self._clients:
-            settings = self._application_settings if user == APPLICATION else {}
+            settings = self._application_settings if user in (APPLICATION, ADMINISTRATOR) else {}
             client = new_client(
                 service,
                 endpoint_url=self.endpoint,
@@ -141,6 +151,11 @@ class SiteNode(Node):
 
     def watch_health(self) -> None:
         def read() -> None:
+            if self.region in self._refusing_regions:
+                # The calls go on, since only refused calls raise the finding that has the fix.
+                with suppress(BotoCoreError, ClientError):
+                    self.read_as_application()
+                return
             try:
                 self.read_as_application()
             except ClientError as error:

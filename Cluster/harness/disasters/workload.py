@@ -38,6 +38,8 @@ class Workload:
     def __init__(self, world: World) -> None:
         self._world = world
         self._numbers = itertools.count(1)
+        # The message of the last call that failed.
+        self.last_error = ""
 
     def create(self, site: Site, item: str) -> None:
         if error := self._call(site, *self._write(site.node, item, "root", exists=False)):
@@ -66,10 +68,11 @@ class Workload:
             send = partial(node.client(user=user).delete_secret, SecretId=step.target, ForceDeleteWithoutRecovery=True)
         return self._call(site, send, dict.fromkeys(state), user)
 
-    def tag(self, step: Step) -> str:
+    def tag(self, step: Step, user: str = "root") -> str:
         site, node, _ = self._prepare(step, must_exist=True)
         value = f"tag-{next(self._numbers)}"
-        send = partial(node.client().tag_resource, SecretId=step.target, Tags=[{"Key": "note", "Value": value}])
+        tags = [{"Key": "note", "Value": value}]
+        send = partial(node.client(user=user).tag_resource, SecretId=step.target, Tags=tags)
         return self._call(site, send, {Fact(step.target, TAG): value})
 
     def deny(self, step: Step) -> str:
@@ -81,11 +84,11 @@ class Workload:
         send = partial(node.client().put_resource_policy, SecretId=step.target, ResourcePolicy=text)
         return self._call(site, send, {Fact(step.target, ACCESS): DENIED})
 
-    def revoke_key(self, step: Step) -> str:
+    def revoke_key(self, step: Step, user: str = "root") -> str:
         site, node, state = self._prepare(step)
         if DENIED in state.values():
             raise NotApplicable("the key is already revoked")
-        iam = node.client("iam")
+        iam = node.client("iam", user)
         revoke = (
             iam.delete_access_key if step.name == "delete-key" else partial(iam.update_access_key, Status="Inactive")
         )
@@ -150,10 +153,12 @@ class Workload:
         except ClientError as error:
             self._world.shared.log(f"{site}: {error}")
             failure = error_code(error)
+            self.last_error = str(error)
             if error.response["ResponseMetadata"]["HTTPStatusCode"] < 500 or is_superseded_refusal(error):
                 return failure
         except BotoCoreError as error:
             failure = type(error).__name__
+            self.last_error = str(error)
         self._world.history.record(
             site.name, effects, began, user, Outcome.UNKNOWN if failure else Outcome.ACKNOWLEDGED
         )

@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 from ..network import Addresses
@@ -18,7 +19,7 @@ from .ledger.records import ITEMS, LOGIN, PASSWORD, Changes, Moment, View, Viola
 from .ledger.rotations import Rotations
 from .reader import Reader
 from .script import ROLES, NotApplicable, Step
-from .site import Infrastructure, Site
+from .site import Infrastructure, Result, Site
 
 REGIONS = ("us-east-1", "eu-west-1", "ap-south-1")
 # How long a step waits for replication. No check depends on it.
@@ -66,6 +67,10 @@ class World:
         self.rolled_back: set[str] = set()
         # Whether the last switch-over since the regions settled ended early. Its finding has a grace period.
         self.has_unfinished_switch_over = False
+        # Whether a command that could stop the application has run since the regions settled.
+        self.has_run_guarded_command = False
+        # Whether a region has removed the other, until they are paired again.
+        self.is_unpaired = False
         # The regions that have removed a node. The others refuse a restore from before that, until overruled.
         self.regions_with_removals: set[str] = set()
         # The items of which the operator has made a replica independent.
@@ -169,6 +174,9 @@ class World:
             raise NotApplicable(f"there is no {role}")
         return site
 
+    def role_of(self, site: Site) -> str:
+        return ROLES[self.production.index(site)]
+
     def serving(self, role: str) -> Site:
         site = self.in_role(role)
         if not site.has_majority:
@@ -201,11 +209,24 @@ class World:
         yield
         self.shared.network.reconnect(links)
 
-    def pair(self, one: Site, other: Site) -> None:
+    def token_of(self, site: Site) -> Path:
+        """Returns a file with a new token that pairs another region with the site."""
         token = self.shared.folder / "token"
         token.touch(0o600)
-        token.write_text(other.run_on_any_node(other.program.region_token))
-        one.program.add_region(one.node.data, other.region, [node.peer_address for node in other.nodes], token)
+        token.write_text(site.run_on_any_node(site.program.region_token))
+        return token
+
+    def pair(self, one: Site, other: Site) -> None:
+        endpoints = [node.peer_address for node in other.nodes]
+        one.program.add_region(one.node.data, other.region, endpoints, self.token_of(other))
+        self.is_unpaired = False
+
+    def hand_out_ca_file(self, site: Site) -> Result:
+        """Gives the application the CA file that the site prints."""
+        bundle = site.run(["conclave", "cluster", "authority", "--data-dir", site.node.data])
+        if bundle.status == 0:
+            Path(self.shared.application_settings["ca_file"]).write_text(bundle.stdout)
+        return bundle
 
     def login(self, site: Site, stage: str = "AWSCURRENT") -> dict[str, Any]:
         client = site.node.client(is_stale=site.node.is_superseded)

@@ -149,6 +149,11 @@ class Check(Enum):
     HEALTHY_NODE_FAILS = "C15", "a node counts as healthy, and does not serve"
     GREEN_NODE_DOWN = "R22", "a green cluster does not survive the restart of a node"
     REMOVAL_ADVISED = "R26", "a fix would remove a node that answers"
+    CLIENTS_STOPPED = "R38", "a command stops the application without asking"
+    STAND_IN_REMAINS = "R38", "a region answers failover calls after the operator has ended that"
+    PROMOTED_BEFORE_REJOIN = "R3", "a region that must rejoin is not refused a promotion"
+    ADVICE_FAILS = "R26", "the steps in a message do not reach their goal"
+    NAME_DOES_NOT_SERVE = "R31", "the regions are green, and no one name serves secrets and IAM"
     TWO_ROTATORS = "R24", "two clusters rotate one password"
 
 
