@@ -47,14 +47,15 @@ class Application:
         connection = {name: value for name, value in node.client_environment().items() if name.startswith("AWS_")}
         self.terminal = Terminal(home, **connection, **variables)
 
-    def reader_environment(self, pattern: str = "dev/shop/*") -> dict[str, str]:
-        """Creates a role with only a `--read` grant, and returns the variables of a shell that assumes it."""
+    def reader_environment(self, pattern: str = "dev/shop/*", *more_patterns: str) -> dict[str, str]:
+        """Creates a role with only `--read` grants, and returns the variables of a shell that assumes it."""
         iam, name = self.node.client(service="iam"), new_name("shop-")
         user = iam.create_user(UserName=name)["User"]
         key = iam.create_access_key(UserName=name)["AccessKey"]
         trust = document("sts:AssumeRole", Principal={"AWS": user["Arn"]})
         role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)["Role"]
-        access(self.node, "grant", "--role", name, "--read", pattern)
+        for each in (pattern, *more_patterns):
+            access(self.node, "grant", "--role", name, "--read", each)
         config = self.home / f"{name}.config"
         config.touch(0o600)
         config.write_text(
