@@ -164,7 +164,9 @@ def test_recovery_from_the_loss_of_all_nodes(make_cluster: Callable[..., Product
 
 
 @checks_transcripts(
-    "docs/run/regions.md",
+    "docs/run/regions.md#pair-two-regions",
+    "docs/run/regions.md#share-accounts",
+    "docs/run/regions.md#watch-the-lag",
     "docs/run/emergencies.md#a-region-is-lost",
     "docs/run/emergencies.md#fail-back-to-the-first-region",
 )
@@ -175,7 +177,7 @@ def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., Pr
     shutil.copy(eu.home / "token", us.home)
     pair, share, follow, lag = (
         step.rewritten(lambda text: re.sub(r"node-(\d)\.eu\.example\.org", rf"{eu.site.network}.\1", text))
-        for step in steps(REGIONS)
+        for step in steps(REGIONS)[:4]
     )
     us.check(pair, share)
     eu.check(follow)

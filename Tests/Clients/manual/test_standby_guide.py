@@ -127,3 +127,16 @@ def test_clients_keep_their_settings_through_a_failover_and_back(tmp_path):
         regions.wait_until_delivered(primary)
         check(site.terminals[primary], preview, retry_seconds=60)
         check(site.terminals[primary], switch_over)
+
+        # The first region is lost for good, and a new cluster takes its place.
+        move_name(standby)
+        primary.kill()
+        # The promotion ends the switch-over, if the loss has kept its last message from arriving.
+        regions.region_command(standby, "promote", "--from", HOME, "--accept-data-loss")
+        successor = regions.add_cluster(HOME)
+        site.terminals[standby].run(f"(umask 077; conclave region token create --data-dir {successor.data} > token)")
+        (replace,) = steps(f"{GUIDE}#replace-a-lost-primary")
+        peer = successor.options[-1]
+        check(site.terminals[standby], replace.rewritten(lambda text: text.replace("node-1.us.example.org:8444", peer)))
+        write(site.client(), "replaced")
+        expect("replaced")

@@ -303,7 +303,7 @@ def test_calls_need_a_rule_and_a_shared_account(standby):
     assert error_of(signing_for(HOME, standby.away), "ListSecrets", {}) == "InvalidSignatureException"
     moved = populate(standby)
     assert error_of(moved, "ListSecrets", {}, new_account_root(standby.away).credentials) == NOT_SERVED
-    standby.region_command(standby.home, "standby", "remove", AWAY)
+    standby.region_command(standby.home, "standby", "remove", AWAY, "--yes")
     wait_for(lambda: error_of(moved, "ListSecrets", {}) == "InvalidSignatureException", ARRIVES_SECONDS, "the removal")
 
 

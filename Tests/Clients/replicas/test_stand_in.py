@@ -19,6 +19,7 @@ from support.failover_calls import NOT_SERVED, create, error_of, promote, wait_f
 from support.findings import findings_with_code, warnings
 from support.identities import client_with_credentials
 from support.keys import new_account_root
+from support.manual import Terminal
 from support.marks import LONG
 from support.node import ACCOUNT, executable
 from support.operator import conclave
@@ -27,6 +28,7 @@ from support.release import previous_executable
 from support.standby import signing_for, standby  # noqa: F401
 from support.standby_access import create_user
 from support.switch_over import switch_over
+from support.transcripts import check, checks_transcripts, steps
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")
@@ -147,6 +149,17 @@ def test_a_takeover_ends_only_with_consent_and_then_for_good(scene, command):
 
 
 @LONG
+@checks_transcripts("docs/run/regions.md#end-the-pairing")
+def test_the_operator_confirms_on_a_terminal(scene, tmp_path):
+    promote(scene.regions)
+    assert not scene.read()
+    (remove,) = steps("docs/run/regions.md#end-the-pairing")
+    terminal = Terminal(tmp_path / "operator", CONCLAVE_DATA_DIR=str(scene.away.data))
+    check(terminal, remove.varying(r"10\.0\.3\.17|127\.0\.0\.1"))
+    assert scene.read() == WRONG_REGION
+
+
+@LONG
 def test_probes_and_strangers_cause_no_question_and_no_finding(scene):
     forged = {**scene.shop, "SecretAccessKey": "x" * 40}
     assert scene.read(user=forged) == "InvalidSignatureException"
@@ -259,6 +272,17 @@ def test_the_finding_names_an_uncovered_name_and_an_account_that_is_not_shared(s
 
 
 @LONG
+def test_the_finding_ends_when_the_clients_stop_calling(tmp_path):
+    regions = Regions(tmp_path, options=("--short-schedules", "true"))
+    try:
+        assert error_of(signing_for(HOME, regions.away), "ListSecrets", {}) == WRONG_REGION
+        assert findings_with_code(regions.away, FINDING)
+        wait_for(lambda: not findings_with_code(regions.away, FINDING), 30, "the finding to end", every=1)
+    finally:
+        regions.end()
+
+
+@LONG
 def test_a_new_cluster_replaces_a_lost_primary_while_clients_keep_their_settings(scene):
     lost = scene.home
     add = scene.replace_home()
@@ -270,17 +294,17 @@ def test_a_new_cluster_replaces_a_lost_primary_while_clients_keep_their_settings
     assert f"'conclave region add {HOME}' replaces it" in asks(scene.away, "remove", HOME)
     assert asks(scene.away, *add).startswith("The new cluster would replace")
 
-    steps = re.findall(r"conclave region (.*)", scene.regions.region_command(scene.away, *add, "--yes"))
-    assert steps == [f"accounts follow {AWAY}", f"switch-over --to {HOME}"]
+    commands = re.findall(r"conclave region (.*)", scene.regions.region_command(scene.away, *add, "--yes"))
+    assert commands == [f"accounts follow {AWAY}", f"switch-over --to {HOME}"]
     assert [scene.read(name=name) for name in ("app/db", "app/new")] == [None, None]
     scene.create("app/newer")
-    scene.regions.region_command(scene.home, *steps[0].split())
+    scene.regions.region_command(scene.home, *commands[0].split())
     for name in ("app/db", "app/new", "app/newer"):
         wait_for(lambda: not scene.read(scene.home, name), 60, f"{name} in the new cluster")  # noqa: B023
     wait_for_replicas(scene.home, "app/db")
     wait_for(lambda: not warnings(scene.home) + warnings(scene.away), 60, "both regions to be green", every=1)
 
-    scene.regions.region_command(scene.away, *steps[1].split())
+    scene.regions.region_command(scene.away, *commands[1].split())
     scene.create("app/newest", scene.home)
     client_with_credentials(scene.home, scene.shop, "iam").create_user(UserName="later")
     wait_for(lambda: not scene.read(name="app/newest"), ARRIVES_SECONDS, "the standby to follow")

@@ -79,7 +79,7 @@ def test_the_bundle_follows_a_ca_rotation_and_outlasts_a_promotion(regions: Regi
     home.kill()
     regions.region_command(away, "promote", "--from", home.region, "--accept-data-loss")
     assert printed_bundle(away) == both_cas(away, home)
-    regions.region_command(away, "accounts", "leave")
+    regions.region_command(away, "accounts", "leave", "--yes")
     assert printed_bundle(away) == own_ca(away)
 
 
