@@ -49,13 +49,13 @@ struct StandbyRuleTests {
         try home.create("s", "1")
         try putPolicy(for: "home")
         #expect(try update() && count == 1)
-        _ = try home.put("s", "v2", value: "2")
-        #expect(try !update() && count == 1)
-
         try putPolicy(for: "*")
         #expect(try !tracker.update(from: home.store, at: now), "a pause follows each scan")
         #expect(try update() && count == 0)
-        try home.fixture.apply(.standby(.addRules(region: "away", [StandbyRule(account: .nobody, prefix: "t")])))
+
+        _ = try home.put("s", "v2", value: "2")
+        #expect(try !update())
+        try home.fixture.apply(.standby(.removeRules(region: "away", [Self.allNames])))
         #expect(try update())
     }
 
