@@ -95,7 +95,8 @@ _FAULTS_OF_0_12 = {
         Symptom(Check.NEWER_BACKUP_UNNAMED, "salvage"),
     ],
     "leave-stops-the-application": [
-        Symptom(Check.CLIENTS_STOPPED, cause) for cause in ("leave-accounts", "remove-rule", "remove-region")
+        *(Symptom(Check.CLIENTS_STOPPED, cause) for cause in ("leave-accounts", "remove-rule", "remove-region")),
+        Symptom(Check.HEALTHY_NODE_FAILS, None, "Credential should be scoped to a valid region"),
     ],
     "resumed-copy-ships-unreported": [Symptom(Check.RESUMED_COPY_NOT_REPORTED, "copy-resume")],
 }
