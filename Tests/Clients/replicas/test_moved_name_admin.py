@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import json
 import subprocess
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -93,13 +94,26 @@ def test_status_names_the_region_that_answers(pair: Regions) -> None:
     assert done.returncode == 1 and done.stdout.startswith(ANSWERS) and f"region {AWAY}: 1 of 1" in done.stdout
 
 
-def test_status_leaves_out_findings_on_secrets_that_the_call_does_not_reach(pair: Regions) -> None:
+def test_status_leaves_out_findings_on_items_that_the_call_does_not_reach(pair: Regions) -> None:
     expired = [{"Key": "conclave:expires", "Value": "2020-01-01"}]
-    arn = pair.away.client().create_secret(Name="other/expired", SecretString="1", Tags=expired)["ARN"]
-    admin = pair.users["admin"]
-    wait_for(lambda: arn in run_as(pair.away, admin, "status").stdout, ARRIVES_SECONDS, "the finding", every=0.5)
-    shown = run_as(pair.moved, admin, "status").stdout
-    assert arn not in shown and f"add --region {AWAY}" in " ".join(shown.split())
+    pair.away.client().create_secret(Name="other/expired", SecretString="1", Tags=expired)
+    tomorrow = time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(time.time() + 86_400))
+    policies = [
+        {"Type": "Expiration", "Version": "1.0", "Attributes": {"Timestamp": tomorrow}},
+        {"Type": "ExpirationNotification", "Version": "1.0", "Attributes": {"Before": "5", "Unit": "Days"}},
+    ]
+    pair.away.client(service="ssm").put_parameter(
+        Name="/other/expiring", Value="1", Type="String", Tier="Advanced", Policies=json.dumps(policies)
+    )
+
+    def status(node: Node) -> str:
+        return " ".join(run_as(node, pair.users["admin"], "status").stdout.split())
+
+    names = ("other/expired", "other/expiring")
+    wait_for(lambda: all(name in status(pair.away) for name in names), ARRIVES_SECONDS, "the findings", every=0.5)
+    shown = status(pair.moved)
+    assert "other/expir" not in shown and f"add --region {AWAY}" in shown
+    assert "refuses calls for" not in status(pair.away), "leaving a finding out must not count as a refused call"
 
 
 def test_audit_search_shows_the_trail_of_the_region_that_answers(pair: Regions) -> None:

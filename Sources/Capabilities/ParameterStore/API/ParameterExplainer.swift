@@ -19,8 +19,10 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
 
     /// DescribeParameters reveals everything that a finding does, so its permission is the one required.
     func permission(toDescribe arn: String, _ call: Call) -> (action: String, resource: Resource)? {
-        arn.hasPrefix(store.scope.parameterARN(account: call.account, "/"))
-            ? ("ssm:\(DescribeParameters.name)", .any) : nil
+        guard arn.hasPrefix(store.scope.parameterARN(account: call.account, "/")), let id = ParameterID(arn: arn),
+            (try? call.items.includes(ItemSelector(.parameter, id.resource))) == true
+        else { return nil }
+        return ("ssm:\(DescribeParameters.name)", .any)
     }
 
     func resource(named text: String, for action: Action, of owner: IdentityCache.Account) throws

@@ -8,8 +8,8 @@ extension Call {
 /// Limits the secrets and parameters that a call gets. A failover call reaches only what both regions have (regions.md
 /// R32), and no call gets what a standby has taken over (R4).
 ///
-/// The request path applies it to the call's ``Call/resource``, and every list, search and watch takes it as an
-/// argument. Authorize first, since a refusal can reveal that an item exists.
+/// The request path applies it to the call's ``Call/resource``, and the watch operation to what it reports. Lists and
+/// searches take it as an argument. Authorize first, since a refusal can reveal that an item exists.
 @usableFromInline package struct ItemGate: Sendable {
     /// What a list returns of each item. A region that was taken over still lists metadata.
     package enum ListContent: Sendable { case metadata, values }
@@ -64,6 +64,13 @@ extension Call {
     package func includes(_ item: @autoclosure () -> ItemSelector) throws(APIError) -> Bool {
         guard let failover = call?.failover else { return true }
         guard case .replicated = try failover.coverage(of: item()) else { return false }
+        return true
+    }
+
+    /// Whether a report may name this resource. Unlike a refusal, that does not count as a refused call.
+    package func includes(resource: Resource) throws(APIError) -> Bool {
+        guard let call, filtersLists, case .capability(let resource) = resource else { return true }
+        for item in resource.items(call) where try !includes(item) { return false }
         return true
     }
 

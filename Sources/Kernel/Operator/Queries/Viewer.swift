@@ -94,6 +94,7 @@ package struct Viewer: Sendable {
     private static func authorize(_ permission: (action: String, resource: Resource), _ call: Call) throws(APIError)
         -> Reply<Bool>
     {
+        guard try call.items.includes(resource: permission.resource) else { return .now(false) }
         var call = call
         // Disables auditing here, so that the call's record does not name resources that its answer omits.
         call.state.audit = nil
