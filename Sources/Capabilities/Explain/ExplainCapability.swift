@@ -24,11 +24,9 @@ package struct ExplainCapability: SimpleCapability {
         [ListSecretAccess.adminRequest, ExplainAccessRequest.self]
     }
 
-    private let node: NodeContext
     private let denyFindings: DenyFindings
 
     package init(on node: NodeContext) {
-        self.node = node
         denyFindings = DenyFindings(on: node)
     }
 

@@ -36,7 +36,8 @@ struct ScheduleSnapshotsRequest: AdminRequest {
     var isContinuous: Bool?
 
     static let path = ["backups", "_0", "schedule"]
-    static let impact = AdminImpact.needsConsent
+    /// Keeping fewer snapshots deletes the older ones.
+    static let impact = AdminImpact.intended
     var auditFields: AuditFields? {
         AuditFields(
             .write, BackupsAuditAction.scheduleSnapshots,

@@ -50,7 +50,7 @@ struct SetAccountDisabledRequest: AdminRequest {
 
     func answer(on node: NodeContext) async throws {
         try await AccountManager(node.services()).setDisabled(isDisabled, account)
-        try await node.requirePropagation()
+        try await node.waitForPropagation()
     }
 }
 
@@ -83,20 +83,15 @@ struct DisableRootKeyRequest: AdminRequest {
 
     func answer(on node: NodeContext) async throws {
         try await AccountManager(node.services()).disableRootKey(keyID, of: account)
-        try await node.requirePropagation()
+        try await node.waitForPropagation()
     }
 }
 
 extension NodeContext {
-    /// - Throws: ``CommandFailure`` if a node has not seen the last change in time.
-    func requirePropagation() async throws {
-        if let problem = try await waitForPropagation() { throw CommandFailure(problem) }
-    }
-
     /// Waits until every node accepts a new key, and returns the only answer that ever contains its secret, which
     /// ``NewAccessKeyOutput`` prints. A lagging node is not an error, because this is the only chance to see the secret.
     fileprivate func revealAfterPropagation(_ key: AccessKey) async -> SecretBytes {
-        _ = try? await waitForPropagation()
+        try? await waitForPropagation()
         AuditRecordBuilder.current?.add {
             $0.add(.account, key.principal.account)
             $0.add(.issuedKey, key.id)

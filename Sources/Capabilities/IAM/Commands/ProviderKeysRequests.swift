@@ -22,7 +22,7 @@ struct SetProviderKeysRequest: AdminRequest {
         let accounts = AccountManager(try node.services())
         if let keySet {
             try await accounts.setProviderKeys(keySet, of: provider)
-            try await node.requirePropagation()
+            try await node.waitForPropagation()
         }
         return try await accounts.providerKeys(of: provider)
     }
@@ -40,7 +40,7 @@ struct RemoveProviderKeysRequest: AdminRequest {
     func answer(on node: NodeContext) async throws -> ProviderKeys {
         let accounts = AccountManager(try node.services())
         try await accounts.removeProviderKeys(of: provider)
-        try await node.requirePropagation()
+        try await node.waitForPropagation()
         return try await accounts.providerKeys(of: provider)
     }
 }

@@ -27,16 +27,17 @@ struct NotifyCommands: AsyncParsableCommand {
         @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
-            let (response, json) = try node.sendKeepingJSON(ListReceiversRequest())
-            if node.format == .json { return FileHandles.print(json) }
-            let rows = response.receivers.map {
-                [$0.name, $0.kind.rawValue, $0.host, $0.waitingSince.map { "since \($0)" } ?? "nothing"]
-            }
-            FileHandles.print(
-                rows.isEmpty
+            var isPaused = false
+            try node.sendAndPrint(ListReceiversRequest()) { list in
+                isPaused = list.paused
+                let rows = list.receivers.map {
+                    [$0.name, $0.kind.rawValue, $0.host, $0.waitingSince.map { "since \($0)" } ?? "nothing"]
+                }
+                return rows.isEmpty
                     ? "There is no receiver. Add one with 'conclave notify add'.\n"
-                    : TextTable.text(["NAME", "KIND", "HOST", "WAITING"], rows))
-            if response.paused { warnOfPause() }
+                    : TextTable.text(["NAME", "KIND", "HOST", "WAITING"], rows)
+            }
+            if isPaused { warnOfPause() }
         }
     }
 

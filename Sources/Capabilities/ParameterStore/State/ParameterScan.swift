@@ -77,7 +77,7 @@ struct ParameterScan {
             try items.requireCurrent(page.matches.map { ItemSelector(.parameter, $0.id.resource) })
         }
         if page.matches.isEmpty, cursor == nil, items.filtersLists {
-            // For metadata, the root stands for a list without a prefix.
+            // DescribeParameters without a path scans `/`, and its empty result is not refused.
             for path in range.paths where path != "/" || content == .values {
                 try items.checkEmptyPage(of: .parameter, under: path)
             }
@@ -92,8 +92,8 @@ struct ParameterScan {
         var matches: [(id: ParameterID, item: Item)] = []
         for prefix in keyPrefixes {
             while let (key, record) = try nextRow(startingWith: prefix, in: txn) {
-                if let record, try items.includes(ItemSelector(.parameter, record.id.resource)),
-                    let item = try transform(record, txn)
+                if let record, let item = try transform(record, txn),
+                    try items.includes(ItemSelector(.parameter, record.id.resource))
                 {
                     // Stop only after finding one more item, which proves that the next page is not empty.
                     guard matches.count < limit else { return (matches, cursor) }

@@ -31,7 +31,8 @@ struct AllowProviderRequest: AdminRequest {
     enum CodingKeys: String, CodingKey { case rule = "_0" }
 
     static let path = ["issuer", "_0", "allow"]
-    static let impact = AdminImpact.needsConsent
+    /// Replacing a rule ends the trust in the keys that the old one gave.
+    static let impact = AdminImpact.intended
     var auditFields: AuditFields? {
         AuditFields(
             .write, ProvidersAuditAction.allowProvider,
@@ -105,7 +106,7 @@ extension NodeContext {
         async throws -> Result
     {
         let result = try await withProviders(change)
-        if let problem = try await waitForPropagation() { throw CommandFailure(problem) }
+        try await waitForPropagation()
         return result
     }
 }

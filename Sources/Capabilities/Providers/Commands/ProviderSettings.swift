@@ -50,7 +50,9 @@ extension ProviderSettings {
 }
 
 extension AdminClient {
-    package func allow(_ provider: ProviderSettings) throws { _ = try send(AllowProviderRequest(rule: provider.rule)) }
+    package func allow(_ provider: ProviderSettings) throws {
+        try sendIgnoringAnswer(AllowProviderRequest(rule: provider.rule))
+    }
 
     package func remove(_ provider: ProviderSettings) throws {
         try send(RemoveProviderRequest(issuer: provider.issuer))

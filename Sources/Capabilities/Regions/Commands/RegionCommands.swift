@@ -45,7 +45,7 @@ struct RegionCommands: AsyncParsableCommand {
         var region: String
 
         func run() async throws {
-            _ = try node.send(SetRegionPausedRequest(isPaused: true, region: region.trimmed))
+            try node.sendIgnoringAnswer(SetRegionPausedRequest(isPaused: true, region: region.trimmed))
             node.printSuccess(
                 "Region \(region.trimmed) gets no changes until: conclave region resume \(region.trimmed)")
         }

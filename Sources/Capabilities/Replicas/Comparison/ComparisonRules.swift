@@ -108,6 +108,8 @@ extension ComparisonRule {
     ]
 
     private static let regions: [Self] = [
+        .exempt(FailoverClients.self, because: "it only lists past calls"),
+        .exempt(StandInRecord.self, because: "it changes only with the pairing, its rules or its roles"),
         .decoding(ReplicationRow.self) { _, row, store in
             var summary = RowSummary(type: "replicas-of", name: row.resource.arn(in: store.scope))
             summary.set("regions", to: row.replication.requestedReplicas.map { "\($0.region) \($0.kmsKeyID ?? "")" })

@@ -158,7 +158,6 @@ package final class SealedNode: Unsealer {
             }
             return switch request {
             case is ListNodeSealsRequest: ListNodeSealsRequest.response(for: sealedKeyring.labels.map { SealRow($0) })
-            case is OpenNodeRequest: OpenNodeRequest.response(for: sealState)
             default: GetSealStateRequest.response(for: sealState)
             }
         } catch {

@@ -8,7 +8,7 @@ extension AdminClient {
     )
         throws
     {
-        _ = try send(
+        try sendIgnoringAnswer(
             EnableSignInRequest(settings: settings, clientSecret: clientSecret, connection: connection, isForced: false)
         )
     }

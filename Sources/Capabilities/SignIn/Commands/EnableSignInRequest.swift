@@ -30,7 +30,8 @@ struct EnableSignInRequest: AdminRequest {
     enum CodingKeys: String, CodingKey { case settings = "_0", clientSecret, connection = "_2", isForced }
 
     static let path = ["signIn", "_0", "enable"]
-    static let impact = AdminImpact.needsConsent
+    /// Changing the issuer or the client ends the sessions of the old one.
+    static let impact = AdminImpact.intended
     var auditFields: AuditFields? {
         var fields = AuditFields(
             .write, SignInAuditAction.enableSignIn,

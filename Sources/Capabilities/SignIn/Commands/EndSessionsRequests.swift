@@ -110,6 +110,6 @@ extension NodeContext {
                 throw CommandFailure("\(result) (\(outcome)); run the command again")
             }
         }
-        if let problem = try await waitForPropagation() { throw CommandFailure(problem) }
+        try await waitForPropagation()
     }
 }

@@ -10,7 +10,7 @@ package protocol AdminSender {
 
 extension AdminSender {
     package func send<Request: AdminRequest>(_ request: Request) throws where Request.Answer == Void {
-        _ = try adminClient.body(of: request)
+        try sendIgnoringAnswer(request)
     }
 
     package func send<Request: AdminRequest>(_ request: Request) throws -> SecretBytes
@@ -22,6 +22,8 @@ extension AdminSender {
     where Request.Answer: Codable {
         try sendKeepingJSON(request).answer
     }
+
+    package func sendIgnoringAnswer(_ request: some AdminRequest) throws { _ = try adminClient.body(of: request) }
 
     /// Sends a change whose answer only adds details, so that the command succeeds with a node of any release.
     ///

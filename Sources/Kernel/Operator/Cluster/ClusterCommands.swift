@@ -197,7 +197,7 @@ extension ClusterCommands {
 extension LocalNodeOptions {
     /// Removes a node, and prints warnings on standard error about any of its data that could not be saved.
     fileprivate func remove(node id: UInt64) throws {
-        for warning in try send(RemoveNodeRequest(number: id))?.warnings ?? [] {
+        for warning in try sendIgnoringUnreadableAnswer(RemoveNodeRequest(number: id))?.warnings ?? [] {
             FileHandles.printToStandardError(warning)
         }
     }

@@ -26,7 +26,10 @@ package struct RotateKeys: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let start = try endsSessions ? node.send(RotateKeysAndEndSessionsRequest()) : node.send(RotateKeysRequest())
+        let start =
+            try endsSessions
+            ? node.sendIgnoringUnreadableAnswer(RotateKeysAndEndSessionsRequest())
+            : node.sendIgnoringUnreadableAnswer(RotateKeysRequest())
         if start?.replacesSessionKey != true {
             FileHandles.printToStandardError(
                 "The key of session tokens stays. To replace it, finish the upgrade to release 0.9.0, and run this command again."
