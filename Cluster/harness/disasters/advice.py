@@ -207,7 +207,7 @@ class Operator:
             rescue(world, self._workload, world.in_region(finding.subject.split()[-1]))
         elif finding.code == "region-unreachable" and "belongs to another cluster" in finding.text:
             self._pair_again(site, finding)
-        elif finding.code.endswith("-replica-orphaned") and site is not world.copy:
+        elif finding.code.endswith("-replica-orphaned") and site is not world.copy and not _has_primary(finding):
             world.detached.add(item)
             self._record_detachment(site, item)
         elif finding.code == "standby-name-conflict" and _lasts(site, finding):
@@ -339,6 +339,11 @@ class Operator:
 
         if not holds_within(NOTIFICATION_SECONDS, lambda: not violations() or not is_due(), every=1.5):
             self._world.report(violations())
+
+
+def _has_primary(orphan: Finding) -> bool:
+    """Whether the fix replicates the item again, so that its regions must end up equal."""
+    return "still has the primary" in orphan.text
 
 
 def _lasts(site: Site, finding: Finding) -> bool:

@@ -25,7 +25,7 @@ enum ComparisonFindingCode: String, FindingCode {
             FindingEntry(
                 .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "A region serves a replica of something that this region does not replicate to it.",
-                fix: "Make it independent with the finding's command, and then keep or delete it.")
+                fix: "Follow the finding, which makes it independent, or replicates it again after a removed pairing.")
         }
     }
 }
@@ -58,10 +58,28 @@ extension ComparisonQueries {
         else {
             return findings
         }
-        return findings
-            + differences.filter(\.isOrphan).prefix(listedMax).compactMap(\.resource).map {
-                orphanFinding($0, in: region)
+        return try findings
+            + differences.filter(\.isOrphan).prefix(listedMax).compactMap(\.resource).compactMap {
+                guard let listed = try store.standby.replicaRegions(of: $0, afterRemoving: region) else {
+                    return orphanFinding($0, in: region)
+                }
+                return listed.contains(region) ? nil : try unlistedReplicaFinding($0, in: region)
             }
+    }
+
+    private func unlistedReplicaFinding(_ resource: ReplicatedResource, in region: String) throws -> Finding {
+        let arn = resource.arn(in: ARNScope(partition: store.scope.partition, region: region))
+        let home = try store.sharedAccounts.home()
+        let mustShare = home?.region == store.scope.region && home?.includes(region) == false
+        return Finding(
+            ComparisonFindingCode.regionReplicaOrphaned, subject: arn, owner: .resource(resource.account, arn: arn),
+            text: "This region still has the primary, but has not replicated it to \(region) since it removed the "
+                + "pairing. The replica is still readable, and gets no changes.",
+            advice: "Request a secret's replica again with ReplicateSecretToRegions, or add a rule, with the --prefix "
+                + "that it needs: "
+                + (mustShare ? "conclave region accounts share \(region) --data-dir DIRECTORY && " : "")
+                + "conclave region standby add \(region) --data-dir DIRECTORY",
+            gracePeriod: .seconds(20))
     }
 
     private func orphanFinding(_ resource: ReplicatedResource, in region: String) -> Finding {

@@ -110,6 +110,8 @@ struct ReplicaFindings: Sendable {
             let nextStep =
                 try awaitsRejoin(of: record)
                 ? "This region has taken over. When \(name) is back, run 'conclave region rejoin \(store.scope.region)' there."
+                    + (try store.standby.peers().contains(name)
+                        ? " If it is lost for good, 'conclave region add \(name)' replaces it with a new cluster." : "")
                 : "It may still be serving its clients. Only if it is lost, take over with 'conclave region promote --from \(name)'."
             advice =
                 "Start its nodes, or repair the network. If all its addresses have changed, pair again, with 'conclave region token create' "
@@ -153,6 +155,7 @@ struct ReplicaFindings: Sendable {
 
     private func crossRegionFindings() throws -> [Finding] {
         let formerPrimaries = try store.replicas.regions().filter(awaitsRejoin).map(\.region.name)
+        let accountsHome = try store.sharedAccounts.home()?.region
         return try store.withIndex(ReplicationGroup.self) { index, txn in
             var findings: [Finding] = []
             for (group, entries) in index.entries {
@@ -167,7 +170,7 @@ struct ReplicaFindings: Sendable {
                 case .orphaned:
                     findings += try truncatedFindings(entries.lazy.map(\.key)) { key in
                         try store.replicas.replicationRow(at: key, in: txn).flatMap {
-                            .orphanedStandbyReplica($0, in: store.scope)
+                            .orphanedStandbyReplica($0, in: store.scope, accountsHome: accountsHome)
                         }
                     }
                 case .awaitingRejoin(let region):

@@ -81,7 +81,8 @@ package enum ReplicasFindingCode: String, FindingCode {
                 meaning: """
                     In the last five minutes, this region has refused [calls for another \
                     region](docs/reference/failover.md#refused-calls) that had a valid signature. Critical if it has \
-                    taken over from that region, or has served those clients before.
+                    taken over from that region, or has served those clients before. Advice if nothing shows that \
+                    either region was a standby.
                     """,
                 fix: "Follow the finding until it ends, or set the clients to this region.")
         case .replicaFailed:

@@ -52,10 +52,11 @@ package enum StandbyFindingCode: String, FindingCode {
         case .standbyReplicaOrphaned:
             FindingEntry(
                 .warning, fixTouches: .production, concernsStandby: true,
-                meaning: "A replica has had no primary since a restore or a takeover, and may be the last copy.",
-                fix:
-                    "[Promote the newer region, or make the replica independent](docs/run/standby.md#after-a-restore), "
-                    + "as the finding says.")
+                meaning: "A replica has had no primary since a restore, a takeover or a removed pairing.",
+                fix: """
+                    [Promote the newer region, make the replica independent](docs/run/standby.md#after-a-restore), or \
+                    [replicate it again](docs/reference/regions.md#pair-again-after-a-removal), as the finding says.
+                    """)
         case .standbyKeyMissing:
             FindingEntry(
                 .warning, fixTouches: .production, concernsStandby: true,

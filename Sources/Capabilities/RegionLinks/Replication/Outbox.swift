@@ -350,7 +350,7 @@ package struct Outbox: Sendable {
         }
         if orphanCount > 0 {
             localCluster.logger.warning(
-                "replicas have no primary any more, and stay as they are; promote them to use or delete them",
+                "replicas have no primary any more, and stay as they are; 'conclave status' has the fix",
                 metadata: ["region": "\(region)", "count": "\(orphanCount)"])
         }
         return blocked

@@ -3,7 +3,7 @@ package import Replicas
 internal import State
 
 /// Finds out whether the cluster that serves a paired region still answers, whichever side dials, and even while the
-/// link is paused. A copy does not count, nor does a dialled node without a quorum.
+/// link is paused. By default, a copy does not count, nor does a dialled node without a quorum.
 package struct IncumbentProbe: Sendable {
     /// Allows the incumbent an election. Both timeouts are shorter than that of the greeting which waits for them.
     private static let probeTimeout = Duration.seconds(4)
@@ -22,14 +22,18 @@ package struct IncumbentProbe: Sendable {
         self.group = group
     }
 
-    package func isAnswered() async throws -> Bool {
+    /// - Parameter countsAnyNode: Whether any dialled node that proves its membership counts, even without a quorum.
+    package func isAnswered(countingAnyNode countsAnyNode: Bool = false) async throws -> Bool {
         // The log has no challenges below that level.
         guard try !record.region.endpoints.isEmpty || store.level() >= .v0_11 else { return false }
-        return try await isAnswered(by: store.replicas.timeline(ofRegion: record.region.name)?.id, otherThan: nil)
+        let incumbentID = try store.replicas.timeline(ofRegion: record.region.name)?.id
+        return try await isAnswered(by: incumbentID, otherThan: nil, countingAnyNode: countsAnyNode)
     }
 
     /// - Parameter senderID: A cluster that claims the incumbent's place, and may run at its addresses.
-    func isAnswered(by incumbentID: TimelineID?, otherThan senderID: TimelineID?) async throws -> Bool {
+    func isAnswered(
+        by incumbentID: TimelineID?, otherThan senderID: TimelineID?, countingAnyNode countsAnyNode: Bool = false
+    ) async throws -> Bool {
         guard !record.region.endpoints.isEmpty else { return try await isChallengeAnswered() }
         let credential = try await localCluster.credential()
         var probe = try localCluster.introduction(to: record)
@@ -43,9 +47,10 @@ package struct IncumbentProbe: Sendable {
             for endpoint in record.region.endpoints {
                 tasks.addTask {
                     // Error ignored: a node that cannot be reached does not answer, which is the result.
-                    guard let link = try? await runtime.connect(to: endpoint, of: record, as: credential, on: group),
-                        let response = try? await link.greet(with: request)
+                    guard let link = try? await runtime.connect(to: endpoint, of: record, as: credential, on: group)
                     else { return false }
+                    if countsAnyNode { return true }
+                    guard let response = try? await link.greet(with: request) else { return false }
                     guard let other = response.introduction else { return incumbentID == nil }
                     let id = other.timeline.id
                     return other.claimsRegion && id != senderID && (incumbentID == nil || id == incumbentID)

@@ -26,6 +26,8 @@ struct RegionAccounts: Codable, Sendable {
     var sharedWith: [String]
     /// Whether this region was the home until another took over, and the operator has not run `rejoin` yet.
     var isSuperseded: Bool
+    /// True if the home has reported that it does not share its accounts with this region; otherwise nil.
+    var hasHomeStopped: Bool?
     var accounts: [Row]
 
     init(_ shared: RegionHandler.SharedAccounts) {
@@ -33,6 +35,7 @@ struct RegionAccounts: Codable, Sendable {
         promotion = shared.home?.promotionEpoch ?? 0
         sharedWith = shared.home?.sharedWithRegions ?? []
         isSuperseded = shared.home?.isTakenOver ?? false
+        hasHomeStopped = shared.hasHomeStopped ? true : nil
         accounts = shared.accounts.map {
             Row(
                 account: $0.description, state: $1 == nil ? .own : $1 == .follows ? .follows : .contested,
@@ -48,9 +51,13 @@ struct RegionAccounts: Codable, Sendable {
         }
         var text = TextTable.text(["ACCOUNT", "STATE"], accounts.map { [$0.account, $0.state.rawValue] })
         text += "Region \(home) is home to the accounts" + (promotion > 0 ? ", by promotion \(promotion). " : ". ")
-        text +=
-            sharedWith.isEmpty
-            ? "It has not shared them yet.\n" : "It shares them with \(sharedWith.joined(separator: ", ")).\n"
+        if sharedWith.isEmpty {
+            text += "It has not shared them yet.\n"
+        } else if hasHomeStopped == true {
+            text += "It has stopped sharing them, so keys that are revoked there still work here.\n"
+        } else {
+            text += "It shares them with \(sharedWith.joined(separator: ", ")).\n"
+        }
         if isSuperseded {
             return text
                 + "It has taken over from this one. No account can be changed here until: conclave region rejoin \(home)\n"

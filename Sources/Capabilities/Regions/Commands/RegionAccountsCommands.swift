@@ -112,7 +112,8 @@ struct RegionAccountsCommands: AsyncParsableCommand {
             commandName: "leave",
             abstract: "Stop sending and receiving accounts. The accounts here stay as they are, and can be changed.",
             discussion: """
-                This region then refuses the calls of another region's clients, so it asks first if it serves them. To \
+                This region then refuses the calls of another region's clients, so it asks first if it serves them. It \
+                also asks if a standby serves this region's clients, since revocations no longer reach it. To \
                 revoke a key while the home is down, use 'conclave region promote' instead.
 
                 Example:

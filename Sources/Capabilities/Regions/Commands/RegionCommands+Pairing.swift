@@ -148,7 +148,7 @@ extension RegionCommands {
             node.printSuccess(
                 "Region \(region.trimmed) is removed here. Remove this one there, too."
                     + (count > 0 ? droppedWarning : "")
-                    + "\nIf the regions had a standby rule, set the clients of \(region.trimmed) to this region. "
+                    + "\nIf the regions had a standby rule, set each client's region to the one whose nodes it calls. "
                     + "Clients still trust the CA of \(region.trimmed). \(try node.caFileAdvice())")
             if removal?.wereAccountsShared == true {
                 FileHandles.printToStandardError(

@@ -2,6 +2,7 @@ internal import Logging
 internal import RegionLinks
 package import Replicas
 internal import Secrets
+internal import Standby
 package import State
 
 /// Operator commands for accounts that are shared between regions.
@@ -12,6 +13,8 @@ extension RegionHandler {
         /// All accounts of this region. `syncState` is nil if only this region has the account.
         package var accounts: [(account: AccountID, syncState: AccountSyncState?)]
         package var locallyRevokedKeyIDs: [AccountID: [String]]
+        /// Whether the home has reported that it does not share its accounts with this region.
+        package var hasHomeStopped: Bool
     }
 
     package func accounts() async throws -> SharedAccounts {
@@ -22,7 +25,8 @@ extension RegionHandler {
             uniqueKeysWithValues: try store.sharedAccounts.syncStates().map { ($0.account, $0.syncState) })
         return SharedAccounts(
             home: home, accounts: try store.accounts().map { ($0, syncStates[$0]) },
-            locallyRevokedKeyIDs: try store.sharedAccounts.locallyRevokedKeyIDs())
+            locallyRevokedKeyIDs: try store.sharedAccounts.locallyRevokedKeyIDs(),
+            hasHomeStopped: try home.flatMap { try freshFacts(of: $0.region) }?.facts?.sharesAccounts == false)
     }
 
     package func shareAccounts(with region: String) async throws {

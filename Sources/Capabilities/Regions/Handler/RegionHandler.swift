@@ -58,13 +58,10 @@ package struct RegionHandler: Sendable {
         token: (key: Digest, authority: Digest), replacesCluster: Bool? = nil
     ) async throws {
         guard var localInfo = try localCluster.regionInfo() else { throw CommandFailure.notCaughtUp }
-        try validateName(region)
+        try validateNameToPair(region)
         guard max(endpoints.count, ownEndpoints?.count ?? 0) <= StateLimits.regionEndpointsMax else {
             throw CommandFailure(
                 "a region has \(StateLimits.regionEndpointsMax) addresses at most; some of its nodes will do")
-        }
-        guard region != localInfo.name else {
-            throw CommandFailure("'\(region)' is this cluster's own region; give that of the other one")
         }
         if let ownEndpoints { localInfo.endpoints = ownEndpoints }
         let pairing = PairingClient(
@@ -102,6 +99,13 @@ package struct RegionHandler: Sendable {
         if let plan = try await resumer.resume(region: region) { return plan }
         try await setPaused(false, region)
         return nil
+    }
+
+    /// Throws the error of ``remove(_:)`` for a region that is not paired.
+    func checkRemovable(_ region: String) throws {
+        try validateName(region)
+        guard try localCluster.store.replicas.region(region) == nil else { return }
+        try requireSuccess(.failed(.region(.regionNotFound(region))), "region '\(region)' is not removed")
     }
 
     /// - Returns: The pending changes that the region will never receive.
@@ -214,6 +218,13 @@ package struct RegionHandler: Sendable {
         guard Region.isValidName(region) else {
             throw CommandFailure(
                 "invalid region name: use up to 64 lower-case letters, digits and hyphens, like eu-west-1")
+        }
+    }
+
+    func validateNameToPair(_ region: String) throws(CommandFailure) {
+        try validateName(region)
+        guard region != localCluster.store.scope.region else {
+            throw CommandFailure("'\(region)' is this cluster's own region; give that of the other one")
         }
     }
 

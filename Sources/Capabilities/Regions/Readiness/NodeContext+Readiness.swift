@@ -22,6 +22,7 @@ extension NodeContext {
                 primary: try store.standby.primaryFacts(for: region, uncovered: uncovered))
         }
         facts.accountsHome = home?.region
+        facts.divergedAccounts = try store.standby.divergedAccounts(from: region)
         facts.supportsFailoverByName = try store.level() >= .v0_12
         facts.certificate = try certificateFacts()
         facts.keys = try await runBlocking { [store] in try keys ?? KeyFacts(in: store, for: region) }
@@ -61,6 +62,23 @@ extension NodeContext {
 }
 
 extension StandbyQueries {
+    fileprivate func divergedAccounts(from region: String) throws -> [RegionFacts.DivergedAccount]? {
+        // A former home's accounts follow when it rejoins, which has a finding of its own.
+        guard try store.sharedAccounts.home()?.isTakenOver != true else { return nil }
+        let rules = try (records(.outgoing) + records(.incoming)).filter { $0.region == region }.flatMap(\.rules)
+        let contested = Set(try store.sharedAccounts.syncStates().filter { $0.syncState == .contested }.map(\.account))
+        let revokedKeyIDs = try store.sharedAccounts.locallyRevokedKeyIDs()
+        let accounts = contested.union(revokedKeyIDs.keys)
+            .filter { account in rules.contains { $0.account == nil || $0.account == account } }
+            .sorted { $0.description < $1.description }.prefix(RegionFacts.listedMax)
+            .map {
+                RegionFacts.DivergedAccount(
+                    account: $0.description, isContested: contested.contains($0),
+                    revokedKeyIDs: Array(revokedKeyIDs[$0, default: []].prefix(RegionFacts.listedMax)))
+            }
+        return accounts.isEmpty ? nil : accounts
+    }
+
     fileprivate func primaryFacts(for region: String, uncovered: RegionFacts.Uncovered?) throws -> RegionFacts.Primary?
     {
         guard let record = try records(.outgoing).first(where: { $0.region == region }) else { return nil }

@@ -38,9 +38,7 @@ struct DetachParameterRequest: AdminRequest {
         try await handler.planDetaching(id).require(consent: endsStandIn)
         let outcome = try await handler.localCluster.handle.proposeAndWait(.parameterReplicas(.detach(id)))
         if case .failed(let failure) = outcome, [.notReplica, .isPrimary].contains(failure.regionFailure) {
-            throw CommandFailure(
-                "this region has no replica of a parameter '\(id.name.displayName)' in account \(id.account); "
-                    + "for a secret, call StopReplicationToReplica")
+            throw CommandFailure.noReplica(of: id)
         }
         if case .failed(let failure) = outcome, failure.regionFailure == .valuesWithheld {
             throw CommandFailure(
@@ -48,5 +46,13 @@ struct DetachParameterRequest: AdminRequest {
                     + "fix the cause that 'conclave status' shows in the primary's region")
         }
         try handler.requireSuccess(outcome, "the parameter stays a replica")
+    }
+}
+
+extension CommandFailure {
+    static func noReplica(of id: ParameterID) -> CommandFailure {
+        CommandFailure(
+            "this region has no replica of a parameter '\(id.name.displayName)' in account \(id.account); "
+                + "for a secret, call StopReplicationToReplica")
     }
 }

@@ -23,7 +23,14 @@ struct PlanStandInRequest: AdminRequest {
 
     func answer(on node: NodeContext) async throws -> StandInPlan {
         let handler = try node.regionHandler()
-        return switch change {
+        // Only a dry run reports the failure. Otherwise the change itself is sent, so that its refusal is audited.
+        do { return try await plan(with: handler) } catch let failure as CommandFailure {
+            return StandInPlan(failure: failure.description)
+        }
+    }
+
+    private func plan(with handler: RegionHandler) async throws -> StandInPlan {
+        switch change {
         case .leaveAccounts: try await handler.planLeavingAccounts()
         case .removeRegion(let region): try await handler.planRemoving(region)
         case .removeRules(let request): try await handler.planRemoving(request.rules(), for: request.region)
@@ -37,8 +44,7 @@ extension Confirmation<PlainConsent> {
     /// Shows the plan of a change and asks, if it would refuse clients or replace a cluster. Ends the command after a
     /// dry run.
     ///
-    /// - Returns: True if the operator has agreed to such a plan. Otherwise nil, so that the request stays as older
-    ///   nodes know it.
+    /// - Returns: True if the operator has consented. Otherwise nil, so that the request stays as older nodes know it.
     func consent(to change: PlanStandInRequest.Change, on node: LocalNodeOptions) throws -> Bool? {
         let plan: StandInPlan
         do { plan = try node.send(PlanStandInRequest(change: change)) } catch let failure as CommandFailure
@@ -47,14 +53,23 @@ extension Confirmation<PlainConsent> {
             guard isDryRun else { return nil }
             throw CommandFailure("the node's release does not know --dry-run for this command; upgrade it first")
         }
+        if isDryRun, let failure = plan.failure { throw CommandFailure(failure) }
+        for warning in plan.warnings ?? [] { FileHandles.printToStandardError("Warning: \(warning)") }
         let word = plan.confirmationWord
-        guard word != nil || isDryRun else { return nil }
+        guard word != nil || isDryRun else {
+            // A replacement cannot be undone, so both the plan and the request must find the cluster lost.
+            if case .addRegion = change { return nil }
+            // The flag also covers a client that first calls after the plan was made.
+            return isConfirmed ? true : nil
+        }
         if node.format == .text {
             FileHandles.print(plan.text)
         } else if !isConfirmed {
             FileHandles.print(JSONText.line(plan))
         }
-        guard let word, try confirm(typing: word, node.format) else { throw ExitCode.success }
+        // The plan may end with another command, which a plain "To do it" would seem to confirm.
+        let condition = plan.replaces == nil ? "To refuse them" : "To do it"
+        guard let word, try confirm(typing: word, node.format, condition: condition) else { throw ExitCode.success }
         return true
     }
 }

@@ -16,6 +16,8 @@ struct RefusedCallFindings {
         /// Whether every client of the region is refused, although this region has taken over.
         var isOutage = false
         var isAboutName = false
+        /// Whether nothing shows that either region was a standby, so that the clients only have a wrong setting.
+        var isClientMistake = false
     }
 
     private static let listedClientsMax = 3
@@ -27,8 +29,9 @@ struct RefusedCallFindings {
     func findings(at now: Timestamp) throws -> [Finding] {
         let oldest = now.adding(milliseconds: hasShortSchedules ? -10_000 : -300_000)
         var causes: [String: (cause: Cause, refusals: [Refusal])] = [:]
+        var regionCauses: [String: Cause] = [:]
         for refusal in tracker.refusals.sorted(by: { $0.client.arn < $1.client.arn }) {
-            guard refusal.client.lastCallAt > oldest, let cause = try cause(of: refusal) else {
+            guard refusal.client.lastCallAt > oldest, let cause = try cause(of: refusal, &regionCauses) else {
                 tracker.forget(refusal)
                 continue
             }
@@ -44,7 +47,8 @@ struct RefusedCallFindings {
         let isCritical = cause.isOutage || !cause.isAboutName && served.contains { arns.contains($0.arn) }
         let unlistedCount = arns.count - Self.listedClientsMax
         return Finding(
-            ReplicasFindingCode.failoverCallsRefused, severity: isCritical ? .critical : .warning,
+            ReplicasFindingCode.failoverCallsRefused,
+            severity: cause.isClientMistake ? .advice : isCritical ? .critical : .warning,
             subject: cause.subject,
             text: "This region refuses calls for \(region), since \(cause.reason). Refused: "
                 + arns.prefix(Self.listedClientsMax).joined(separator: ", ")
@@ -52,14 +56,13 @@ struct RefusedCallFindings {
             advice: cause.advice)
     }
 
+    /// - Parameter regionCauses: Caches the causes that hold for a whole region, since finding one takes a scan.
     /// - Returns: Nil if the call would now be served.
-    private func cause(of refusal: Refusal) throws -> Cause? {
+    private func cause(of refusal: Refusal, _ regionCauses: inout [String: Cause]) throws -> Cause? {
         let name = refusal.region
         guard let region = try store.failoverRegions().first(where: { $0.name == name }) else {
-            let (reason, advice) = try causeOfUnservedRegion(name)
-            return Cause(
-                subject: "region \(name)", reason: reason, advice: advice,
-                isOutage: try store.standby.hasTakenPlace(of: name))
+            if regionCauses[name] == nil { regionCauses[name] = try cause(ofUnserved: name) }
+            return regionCauses[name]
         }
         guard try store.failoverRegions(sharing: refusal.account).contains(region) else {
             return try cause(ofUnshared: refusal.account, with: name)
@@ -74,7 +77,25 @@ struct RefusedCallFindings {
         "conclave region \(words) --data-dir \(there ? "ITS_DIRECTORY" : "DIRECTORY")"
     }
 
-    private func causeOfUnservedRegion(_ name: String) throws -> (reason: String, advice: String) {
+    private func cause(ofUnserved name: String) throws -> Cause {
+        let subject = "region \(name)"
+        let roles = try store.standby.itemRoles(towards: name)
+        guard
+            try store.standby.peers().contains(name) || roles.hasTakenOver
+                || store.replicas.region(name)?.lastPromotion != nil
+                || !store.standby.failoverClients(servedBy: .local, of: name).all.isEmpty
+                || !tracker.clients(for: name).isEmpty
+        else {
+            return Cause(
+                subject: subject, reason: "the two have no standby rule",
+                advice: "Set the clients' region to \(local).", isClientMistake: true)
+        }
+        let (reason, advice) = try nextStep(toServe: name, roles)
+        return Cause(
+            subject: subject, reason: reason, advice: advice, isOutage: try store.standby.hasTakenPlace(of: name))
+    }
+
+    private func nextStep(toServe name: String, _ roles: ItemRoles) throws -> (reason: String, advice: String) {
         let orElse = "Set the clients' region to \(local), or"
         guard let record = try store.replicas.region(name) else {
             return (
@@ -88,16 +109,7 @@ struct RefusedCallFindings {
             return ("its upgrade is not finished", "conclave cluster upgrade --activate --data-dir DIRECTORY")
         }
         guard let home = try store.sharedAccounts.home() else {
-            // A former primary that has not rejoined yields only to a home that a promotion has made.
-            let mustFollow =
-                try store.standby.isPromoted(from: name)
-                ? regionFindings.awaitsRejoin(of: record)
-                : store.standby.records(.incoming).contains { $0.region == name }
-            return (
-                "the two do not share their accounts",
-                "\(orElse) run this, also if \(name) is down, and then follow this finding again: "
-                    + command("accounts \(mustFollow ? "follow" : "share") \(name)")
-            )
+            return ("the two do not share their accounts", "\(orElse) " + (try adviceWithoutHome(record, roles)))
         }
         if !home.includes(name) {
             return (
@@ -110,10 +122,32 @@ struct RefusedCallFindings {
             "the two have no standby rule",
             home.region == name
                 ? "\(orElse) add a rule, with the --prefix that it needs. If \(name) is lost, first run "
-                    + "'conclave region promote --from \(name)' here. Otherwise run this there: "
+                    + "'conclave region promote --from \(name)' here. Otherwise run "
+                    + "'conclave region accounts share \(local)' there, and then: "
                     + command("standby add \(local)", there: true)
                 : "\(orElse) add a rule, with the --prefix that it needs: " + command("standby add \(name)")
         )
+    }
+
+    /// Advises `share` only to the primary. A standby would become a second home, where revoked keys go on working.
+    private func adviceWithoutHome(_ record: RegionRecord, _ roles: ItemRoles) throws -> String {
+        let name = record.region.name
+        func run(_ verb: String) -> String {
+            "run this, also if \(name) is down, and then follow this finding again: "
+                + command("accounts \(verb) \(name)")
+        }
+        if try store.standby.isPromoted(from: name) {
+            // A former primary that has not rejoined yields only to a home that a promotion has made.
+            return run(try regionFindings.awaitsRejoin(of: record) ? "follow" : "share")
+        }
+        if try store.standby.records(.incoming).contains(where: { $0.region == name }) { return run("follow") }
+        let hasOwnRule = try store.standby.records(.outgoing).contains {
+            $0.region == name && $0.handedOverRules.isEmpty
+        }
+        if !roles.hasReplicas, hasOwnRule || roles.hasTakenOver { return run("share") }
+        return "follow its accounts again. If \(name) is a new, empty cluster, do not: run 'conclave region promote "
+            + "--from \(name)' and 'conclave region accounts share \(name)' here. Otherwise run "
+            + "'conclave region accounts share \(local)' there, if it runs, and " + run("follow")
     }
 
     private func cause(ofUnshared account: AccountID, with name: String) throws -> Cause {

@@ -1,20 +1,22 @@
 internal import Audit
 internal import AuditRecords
+internal import CommandLine
 internal import LMDB
 internal import ParameterStore
 internal import RegionLinks
 internal import Replicas
 internal import State
 
-/// Plans the commands that can end failover calls (regions.md R38). A command that would fail gets an empty plan, so
-/// that the operator sees its error and no question.
+/// Plans the commands that can end failover calls (regions.md R38). The plan of a command that would fail throws its
+/// error.
 extension RegionHandler {
     func planLeavingAccounts() async throws -> StandInPlan {
         try await localCluster.handle.catchUp()
         let regions = try localCluster.store.failoverRegions()
-        var plan = try await plan(refusingAllCallsFor: regions)
-        if let home = try localCluster.store.sharedAccounts.home()?.region, home != localRegion, !plan.standIns.isEmpty
-        {
+        let local = try await standIns(refusingAllCallsFor: regions).compactMap(\.self)
+        let calls = "their calls for new names or with new keys, but accept keys that you revoke here afterwards"
+        var plan = plan(of: local + (try regions.map { try remoteStandIn(by: $0.name, refusing: calls) }))
+        if let home = try localCluster.store.sharedAccounts.home()?.region, home != localRegion, !local.isEmpty {
             plan.notes.append(
                 "To revoke a key while \(home) is down, promote this region instead, which refuses nobody: "
                     + "conclave region promote --from \(home)")
@@ -24,14 +26,24 @@ extension RegionHandler {
 
     func planRemoving(_ name: String) async throws -> StandInPlan {
         try await localCluster.handle.catchUp()
+        try checkRemovable(name)
         // Without their home, the accounts are shared with no region.
         let isHome = try localCluster.store.sharedAccounts.home()?.region == name
-        var plan = try await plan(
-            refusingAllCallsFor: localCluster.store.failoverRegions().filter { isHome || $0.name == name })
+        let regions = try localCluster.store.failoverRegions().filter { isHome || $0.name == name }
+        var standIns = try await standIns(refusingAllCallsFor: regions)
+        // The region serves by this one's rules until it hears that they are gone, unless it has rules of its own.
+        if try localCluster.store.standby.peers().contains(name),
+            try !localCluster.store.standby.records(.incoming).contains(where: { $0.region == name })
+        {
+            let calls = "\(Self.allCalls) once the two are paired again, and serve old values until then"
+            standIns.append(try remoteStandIn(by: name, refusing: calls))
+        }
+        var plan = plan(of: standIns)
         if plan.standIns.contains(where: { $0.region == name }) {
             plan.notes.append(
-                "To replace a lost \(name) with a new cluster, do not remove it. Once this region is promoted, "
-                    + "'conclave region add \(name)' replaces it, and refuses nobody.")
+                "A removal can be undone only by pairing with a running cluster. To replace a lost \(name), do not "
+                    + "remove it: once this region is promoted, 'conclave region add \(name)' replaces it, and "
+                    + "refuses nobody.")
         }
         return plan
     }
@@ -39,12 +51,11 @@ extension RegionHandler {
     /// - Parameter rules: Empty for all rules of the region.
     func planRemoving(_ rules: [StandbyRule], for name: String) async throws -> StandInPlan {
         try await localCluster.handle.catchUp()
+        try checkRemovable(rules, for: name)
         let store = localCluster.store
         let own = try store.standby.records(.outgoing).first { $0.region == name }?.rules ?? []
         let others = try store.standby.records(.incoming).first { $0.region == name }?.rules ?? []
-        guard let region = try store.failoverRegions().first(where: { $0.name == name }), !own.isEmpty,
-            rules.allSatisfy(own.contains)
-        else { return StandInPlan() }
+        guard let region = try store.failoverRegions().first(where: { $0.name == name }) else { return StandInPlan() }
         let kept = rules.isEmpty ? [] : own.filter { !rules.contains($0) }
 
         /// Returns nil if the remaining rules cover the same names.
@@ -62,10 +73,8 @@ extension RegionHandler {
             // While a rule remains, the region goes on standing in, and only actual clients are a reason to ask.
             standIns.append(try await standIn(for: region, refusing: calls, countsTakeover: kept.isEmpty))
         }
-        if let calls = refusedCalls(leaving: kept + others) {
-            standIns.append(try remoteStandIn(by: name, refusing: calls))
-        }
-        return plan(of: standIns)
+        guard let calls = refusedCalls(leaving: kept + others) else { return plan(of: standIns) }
+        return try plan(of: standIns, refusing: calls, alsoIn: [name])
     }
 
     func planDetaching(_ id: ParameterID) async throws -> StandInPlan {
@@ -73,23 +82,41 @@ extension RegionHandler {
         let store = localCluster.store
         let item = ItemSelector(.parameter, ResourceKey(account: id.account, name: id.name.path))
         let calls = "their calls for the parameter \(id.name.displayName)"
-        var standIns: [StandInPlan.StandIn?] = []
-        for region in try store.failoverRegions(sharing: id.account)
-        where try store.failoverCoverage(of: item, for: region.name) == .replicated(isReplica: true) {
-            standIns.append(try await standIn(for: region, refusing: calls))
-            standIns.append(try remoteStandIn(by: region.name, refusing: calls))
+        guard try store.standby.isReplica(item) else { throw CommandFailure.noReplica(of: id) }
+        let regions = try store.failoverRegions(sharing: id.account).filter {
+            try store.failoverCoverage(of: item, for: $0.name) == .replicated(isReplica: true)
         }
-        return plan(of: standIns)
+        var standIns: [StandInPlan.StandIn?] = []
+        for region in regions { standIns.append(try await standIn(for: region, refusing: calls)) }
+        return try plan(of: standIns, refusing: calls, alsoIn: regions.map(\.name))
     }
 
     private var localRegion: String { localCluster.store.scope.region }
 
     private static let allCalls = "all their calls"
 
-    private func plan(refusingAllCallsFor regions: [FailoverRegion]) async throws -> StandInPlan {
+    private func standIns(refusingAllCallsFor regions: [FailoverRegion]) async throws -> [StandInPlan.StandIn?] {
         var standIns: [StandInPlan.StandIn?] = []
         for region in regions { standIns.append(try await standIn(for: region, refusing: Self.allCalls)) }
-        return plan(of: standIns)
+        return standIns
+    }
+
+    /// Adds the clients that other regions serve for this one, and a warning for each region that may not have reported
+    /// its clients.
+    private func plan(of local: [StandInPlan.StandIn?], refusing calls: String, alsoIn regions: [String]) throws
+        -> StandInPlan
+    {
+        let store = localCluster.store
+        var plan = plan(of: local + (try regions.map { try remoteStandIn(by: $0, refusing: calls) }))
+        let warnings = try regions.filter {
+            try min(store.level(), store.replicas.level(ofRegion: $0) ?? .v0_1) < .v0_13 || freshFacts(of: $0) == nil
+        }.map {
+            "region \($0) has not reported which clients of \(localRegion) it serves, and this change may refuse them. "
+                + "To list them, run there first, with release 0.13.0 or later: "
+                + "conclave region remove \(localRegion) --dry-run"
+        }
+        if !warnings.isEmpty { plan.warnings = warnings }
+        return plan
     }
 
     private func plan(of candidates: [StandInPlan.StandIn?]) -> StandInPlan {

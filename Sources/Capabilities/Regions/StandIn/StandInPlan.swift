@@ -39,6 +39,10 @@ struct StandInPlan: Codable, Sendable {
     var replaces: String?
     /// What else to know or do, in whole sentences.
     var notes: [String] = []
+    /// Why the plan may lack clients; nil if it is complete.
+    var warnings: [String]?
+    /// The error with which the command would fail.
+    var failure: String?
 
     /// What the operator types to confirm; nil if the plan needs no consent.
     var confirmationWord: String? { replaces ?? standIns.first?.region }
@@ -46,7 +50,10 @@ struct StandInPlan: Codable, Sendable {
     var text: String {
         let replacement = replaces.map { "The new cluster would replace the lost cluster of region \($0).\n" }
         let parts = [replacement].compactMap(\.self) + standIns.map(Self.text)
-        guard !parts.isEmpty else { return "No client of another region would be refused. Nothing was changed.\n" }
+        guard !parts.isEmpty else {
+            let clients = warnings == nil ? "of another region" : "that this region knows of"
+            return "No client \(clients) would be refused. Nothing was changed.\n"
+        }
         return parts.joined() + notes.map { $0 + "\n" }.joined()
     }
 
@@ -66,6 +73,6 @@ struct StandInPlan: Codable, Sendable {
         guard consent != true, let standIn = standIns.first else { return }
         throw CommandFailure(
             "nothing was changed: clients would be refused, since \(standIn.sentence); "
-                + "run the command with the node's own executable, which lists them and asks")
+                + "run the command again, with release 0.13.0 or later, which lists them and asks")
     }
 }

@@ -59,6 +59,9 @@ package enum SecretReplication: Equatable, Sendable {
         case ahead = 2
         /// The two regions follow each other, because this one was restored to a time before it took over.
         case behind = 3
+        /// The primary still exists, but its region has removed the pairing, and with it the entry for this replica.
+        /// Since ``FeatureLevel/v0_13``.
+        case unlisted = 4
 
         /// - Parameter result: The answer to `resendRequested`.
         init?(answer result: DeliveryResult) {
@@ -66,6 +69,7 @@ package enum SecretReplication: Equatable, Sendable {
             case .detached: self = .noPrimary
             case .superseded: self = .ahead
             case .takenOver: self = .behind
+            case .nameTaken: self = .unlisted
             default: return nil
             }
         }

@@ -123,10 +123,9 @@ extension Transition {
             guard let localRecord, isSameSecret else { break }
             try detachReplica(of: localRecord.localResource, in: region, requestIndex: requestIndex, in: &txn)
         case .resendRequested:
-            guard let localRecord, isSameSecret, let replication else {
-                return missingReplicaResult
-            }
-            return try requeueReplica(localRecord.localResource, replication, for: source, in: &txn)
+            guard let localRecord, isSameSecret else { return missingReplicaResult }
+            return try requeueReplica(
+                localRecord.localResource, replication ?? .primary([], former: nil), for: source, in: &txn)
         case .read(let day):
             guard let localRecord, isSameSecret, let replication else { break }
             try recordReplicaRead(of: localRecord, replication, in: region, on: day, in: &txn)

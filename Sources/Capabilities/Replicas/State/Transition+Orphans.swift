@@ -33,6 +33,25 @@ extension Transition {
     /// The answer to `resendRequested` if this region does not have the resource.
     package var missingReplicaResult: DeliveryResult { mutation.level >= .v0_6 ? .detached : .done }
 
+    /// The answer to `resendRequested` if this region has the primary, which lists no replica in `region`.
+    private func unlistedReplicaResult(for region: String, in txn: borrowing WriteTransaction) throws -> DeliveryResult
+    {
+        guard try min(mutation.level, store.replicas.level(ofRegion: region, in: txn) ?? .v0_1) >= .v0_13,
+            try store.standby.mayHaveRemovedPairing(with: region, in: txn)
+        else { return missingReplicaResult }
+        return .nameTaken
+    }
+
+    /// Asks again about the replicas that the region's new rules may adopt. It may have deleted their primaries since
+    /// its last answer, and would then send nothing.
+    mutating func verifyUnlistedReplicas(of region: String, in txn: inout WriteTransaction) throws {
+        guard mutation.level >= .v0_13 else { return }
+        let numbers = try replicatedNumbers(in: txn) { $0.isReplica(of: region) && $0.origin?.orphanState == .unlisted }
+        for number in numbers {
+            if let row = try replicationRow(number, in: txn) { try verifyPrimary(of: row.resource, in: &txn) }
+        }
+    }
+
     /// Answers `resendRequested`. ``SecretReplication/OrphanState`` has the meaning of each result.
     package mutating func requeueReplica(
         _ resource: LocalResource, _ replication: SecretReplication, for source: CopySource,
@@ -43,7 +62,7 @@ extension Transition {
             return try answerAsFollower(resource, replication, to: source, in: &txn)
         }
         guard let replicaIndex = replicas.firstIndex(where: { $0.region == region }) else {
-            return missingReplicaResult
+            return try unlistedReplicaResult(for: region, in: txn)
         }
         if let epoch = source.header?.followedEpoch, epoch > replication.promotionEpoch {
             if !replication.isDetached || replicas[replicaIndex].isEstablished {
@@ -104,7 +123,7 @@ extension Transition {
         if !origin.isOrphaned {
             try announceRoleChange(of: row.resource, to: origin.otherReplicas.map(\.region), in: &txn)
         }
-        origin.orphanState = state
+        origin.orphanState = state == .unlisted && mutation.level < .v0_13 ? .noPrimary : state
         try save(.replica(origin), of: row.resource, in: &txn)
     }
 }

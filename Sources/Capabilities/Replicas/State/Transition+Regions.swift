@@ -76,6 +76,7 @@ extension Transition {
         }
         var record = existingRecord ?? RegionRecord(region: region)
         record.region = region
+        if existingRecord == nil { record.lastPromotion = try resumeTakeover(from: region, in: &txn) }
         if let configuredEndpoints { record.configuredEndpoints = configuredEndpoints }
         // Reset the membership, so that pairing again restores access for a region whose nodes are no longer
         // recognized.
@@ -123,13 +124,14 @@ extension Transition {
     }
 
     private mutating func remove(region name: String, in txn: inout WriteTransaction) throws -> Outcome {
-        _ = try requireRegion(name, in: txn)
+        let record = try requireRegion(name, in: txn)
         // Demoted resources would be left without a primary.
         if let switchOver = try store.standby.activeSwitchOver(in: txn), switchOver.target == name,
             switchOver.hasBegunHandover
         {
             throw SwitchOverFailure.inProgress(target: name).asFailure
         }
+        try recordRemoval(of: record, in: &txn)
         for number in try replicatedNumbers(with: name, in: txn) {
             guard var row = try replicationRow(number, in: txn),
                 case .primary(var replicas, let formerPrimary) = row.replication
@@ -142,7 +144,6 @@ extension Transition {
         try delete(RegionRecord.key(of: name), in: &txn)
         try forgetCluster(of: name, in: &txn)
         try stopSharingAccounts(with: name, in: &txn)
-        try setStandIn(.removed, of: name, in: &txn)
         return .done
     }
 

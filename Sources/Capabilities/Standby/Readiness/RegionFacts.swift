@@ -75,6 +75,21 @@ package struct RegionFacts: Codable, Equatable, Sendable {
         }
     }
 
+    /// An account whose identities in this region have parted from those in the other.
+    package struct DivergedAccount: Codable, Equatable, Sendable {
+        package var account: String
+        /// Whether it waits for `region accounts replace`.
+        package var isContested: Bool
+        /// The first of the access keys that were revoked here while the account was not shared.
+        package var revokedKeyIDs: [String]
+
+        package init(account: String, isContested: Bool, revokedKeyIDs: [String]) {
+            self.account = account
+            self.isContested = isContested
+            self.revokedKeyIDs = revokedKeyIDs
+        }
+    }
+
     static let byteCountMax = StoredFacts.byteCountMax
     package static let rotatingAccountsMax = 2_000
     package static let listedMax = 20
@@ -84,6 +99,8 @@ package struct RegionFacts: Codable, Equatable, Sendable {
     package var sharesAccounts = false
     /// The home of this region's accounts, if any. Release 0.10.0 omits it.
     package var accountsHome: String?
+    /// The first accounts that a rule covers and that have diverged; nil if there are none, or before release 0.13.0.
+    package var divergedAccounts: [DivergedAccount]?
     package var primary: Primary?
     /// Whether all nodes accept calls for the other region. Releases before 0.12.0 omit this and the next two.
     package var supportsFailoverByName: Bool?

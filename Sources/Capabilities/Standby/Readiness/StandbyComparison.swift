@@ -121,16 +121,34 @@ package struct StandbyComparison {
         let home = knownHome ?? (hasReverseRules ? min(primary.region, standby.region) : primary.region)
         return [(primary, standby), (standby, primary)].compactMap { side, other in
             // A former home of release 0.10.0 reports that it shares nothing until it has rejoined.
-            guard let facts = side.facts, !facts.sharesAccounts,
+            guard let facts = side.facts,
                 !facts.findings.contains(where: { $0.code == ReplicasFindingCode.regionRejoinNeeded.rawValue })
             else { return nil }
+            guard !facts.sharesAccounts else { return contestedAccountItem(of: side, facts, other: other.region) }
             let command = "\(side.region == home ? "share" : "follow") \(other.region)"
             return item(
                 .accountsNotShared, about: side, fixIn: side,
                 "Region \(side.region) does not share its accounts with the other, so no new replicas are created, "
-                    + "and keys and rights do not follow.",
+                    + "and keys and rights do not follow."
+                    + revokedKeysText(of: facts.divergedAccounts ?? [], other: other.region),
                 "conclave region accounts \(command) --data-dir DIRECTORY")
         }
+    }
+
+    private func contestedAccountItem(of side: Side, _ facts: RegionFacts, other: String) -> StandbyReport.Item? {
+        let contested = (facts.divergedAccounts ?? []).filter(\.isContested)
+        guard let first = contested.first else { return nil }
+        return item(
+            .accountsNotShared, about: side, fixIn: side,
+            "Accounts that have identities of their own in \(side.region), so that keys and rights do not follow, and "
+                + "calls for \(other) are refused: \(list(Set(contested.map(\.account))))."
+                + revokedKeysText(of: contested, other: other),
+            "conclave region accounts replace \(first.account.asShellWord) --data-dir DIRECTORY")
+    }
+
+    private func revokedKeysText(of accounts: [RegionFacts.DivergedAccount], other: String) -> String {
+        let ids = Set(accounts.flatMap(\.revokedKeyIDs))
+        return ids.isEmpty ? "" : " Access keys that were revoked there, and may still work in \(other): \(list(ids))."
     }
 
     private var coverageItems: [StandbyReport.Item] {

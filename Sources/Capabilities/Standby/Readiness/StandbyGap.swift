@@ -43,8 +43,14 @@ package enum StandbyGap: String, FindingCode {
         case .accountsNotShared:
             FindingEntry(
                 .warning, fixTouches: .production, concernsStandby: true,
-                meaning: "The regions of a rule do not share their accounts.",
-                fix: "Run `conclave region accounts share` in one, and `follow` in the other.")
+                meaning: """
+                    The regions of a rule do not share their accounts, or one that it covers is contested. A key that \
+                    was revoked in one may work in the other.
+                    """,
+                fix: """
+                    Run `conclave region accounts share` in one, and `follow` in the other. For a contested account, \
+                    run `replace`.
+                    """)
         case .noRunner:
             FindingEntry(
                 .warning, fixTouches: .production, concernsStandby: true, family: Self.setupFamily,

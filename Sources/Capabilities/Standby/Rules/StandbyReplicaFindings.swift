@@ -54,7 +54,11 @@ extension Finding {
     }
 
     /// Returns nil unless the row is an orphaned replica's.
-    package static func orphanedStandbyReplica(_ row: ReplicationRow, in scope: ARNScope) -> Finding? {
+    ///
+    /// - Parameter accountsHome: The region that this one takes for the home of the shared accounts.
+    package static func orphanedStandbyReplica(_ row: ReplicationRow, in scope: ARNScope, accountsHome: String?)
+        -> Finding?
+    {
         guard let origin = row.replication.origin, let state = origin.orphanState else { return nil }
         let region = origin.region
         let arn = row.resource.arn(in: scope)
@@ -70,11 +74,17 @@ extension Finding {
         let cause = "This region and \(region) each have a replica of the other's, so neither accepts writes to it. "
         let (text, advice) =
             switch state {
+            case .unlisted:
+                (
+                    "Region \(region) still has the primary, but has not replicated it here since it removed the "
+                        + "pairing. The replica is still readable, and gets no changes.",
+                    adviceToReplicateAgain(row.resource, from: origin, to: scope, accountsHome: accountsHome)
+                )
             case .noPrimary:
                 (
-                    "The replica has no primary in \(region) since a restore or a takeover. It is still readable, "
-                        + "gets no changes, and may be the last copy. If \(region) was restored, finish its resume "
-                        + "first, which can take the replica back.",
+                    "The replica has no primary in \(region) since a restore, a takeover or a removed pairing. It is "
+                        + "still readable, gets no changes, and may be the last copy. If \(region) was restored, "
+                        + "finish its resume first, which can take the replica back.",
                     "Make it independent, and then keep or delete it: \(command)"
                 )
             case .ahead:
@@ -95,6 +105,25 @@ extension Finding {
             StandbyFindingCode.standbyReplicaOrphaned, subject: arn,
             owner: row.resource.kind == .secret ? .secret(account, arn: arn) : .resource(account, arn: arn),
             text: text, advice: advice, gracePeriod: .seconds(8))
+    }
+
+    /// Begins with the accounts, since the removal has also ended their sharing there. Repeating that step is harmless.
+    private static func adviceToReplicateAgain(
+        _ resource: ReplicatedResource, from origin: SecretReplication.Origin, to scope: ARNScope, accountsHome: String?
+    ) -> String {
+        let (primary, local) = (origin.region, scope.region)
+        let verb = accountsHome == primary ? "share" : accountsHome == local ? "follow" : nil
+        let accountsStep = verb.map { "conclave region accounts \($0) \(local) --data-dir ITS_DIRECTORY && " } ?? ""
+        guard !origin.isRuleReplica, resource.kind == .secret else {
+            return "In \(primary): add the rule again, with the --prefix that it needs: \(accountsStep)"
+                + "conclave region standby add \(local) --data-dir ITS_DIRECTORY"
+        }
+        let arn = resource.arn(in: ARNScope(partition: scope.partition, region: primary))
+        let command = AWSCommand.text(
+            region: primary, "secretsmanager", "replicate-secret-to-regions", "--secret-id", arn,
+            "--add-replica-regions", "Region=\(local)")
+        return "In \(primary): unless the secret has been deleted there since, request the replica again, with its "
+            + "KmsKeyId if it has one: \(accountsStep)\(AWSCommand.fillingPlaceholder(command, endpoint: "ITS_ENDPOINT"))"
     }
 }
 

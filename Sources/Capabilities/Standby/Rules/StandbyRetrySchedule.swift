@@ -1,3 +1,4 @@
+internal import LMDB
 internal import Replicas
 internal import State
 
@@ -20,14 +21,17 @@ struct StandbyRetrySchedule {
     mutating func nextBatches(in store: StateStore, at now: ContinuousClock.Instant) throws -> [(
         region: String, numbers: [UInt64]
     )] {
-        try store.withIndex(ReplicationGroup.self) { index, _ in
+        try store.withIndex(ReplicationGroup.self) { index, txn in
             retries = retries.filter { index.entries[$0.key] != nil }
             var batches: [(region: String, numbers: [UInt64])] = []
             for (group, entries) in index.entries {
                 // The outbox itself retries a change that stays pending.
                 guard case .failedRuleReplica(let region, let result) = group, !result.isRetryable else { continue }
-                // A former primary has the accounts only once it has rejoined, so the delay starts then.
-                if result == .noAccount, index.entries[.awaitingRejoin(by: region)] != nil {
+                // A region has the accounts only once it follows or has rejoined, so the delay starts then.
+                if result == .noAccount,
+                    try index.entries[.awaitingRejoin(by: region)] != nil
+                        || store.get(StoredFacts.key(.remote, of: region), in: txn)?.facts?.sharesAccounts == false
+                {
                     retries[group] = nil
                     continue
                 }

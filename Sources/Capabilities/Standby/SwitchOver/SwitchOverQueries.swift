@@ -93,11 +93,17 @@ package struct SwitchOverQueries: Sendable {
             scan.highestEpoch = max(scan.highestEpoch, replication.promotionEpoch)
             regions.formUnion(replication.replicas.map(\.region))
             guard scan.blocker == nil, case .failed(let result) = replica.status else { return .continue }
-            scan.blocker = SwitchOverBlocker(
-                text: result == .superseded
-                    ? "region \(target) has not rejoined; run there: conclave region rejoin \(store.scope.region)"
-                    : "the replica of \(resource.id.arn(in: store.scope)) in \(target) has failed (\(result)); "
-                        + "'conclave status' shows the fix")
+            let arn = resource.id.arn(in: store.scope)
+            let text =
+                switch result {
+                case .superseded:
+                    "region \(target) has not rejoined; run there: conclave region rejoin \(store.scope.region)"
+                case .noAccount:
+                    "region \(target) lacked the account of \(arn); if it has only just begun to follow, "
+                        + "try again in a few seconds, and otherwise 'conclave status' shows the fix"
+                default: "the replica of \(arn) in \(target) has failed (\(result)); 'conclave status' shows the fix"
+                }
+            scan.blocker = SwitchOverBlocker(text: text)
             return .continue
         }
         scan.scope.followingRegions = regions.subtracting([target]).sorted()

@@ -64,7 +64,7 @@ extension FailoverContext {
 
     private var regionAdvice: String {
         let local = services.scope.region
-        let own = "To use \(local)'s own resources, set the client's region and ARNs to \(local)"
+        let own = "To use \(local)'s own resources, set the client's region and ARNs to \(local) (--region \(local))"
         return region.isPromoted ? own : "Call \(region.name) directly. \(own)"
     }
 

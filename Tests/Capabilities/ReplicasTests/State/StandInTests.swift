@@ -30,7 +30,7 @@ struct StandInTests {
         let row: [UInt8] = [1, 1, 1, 99, 1, 104, 0, 0, 0, 0, 0, 0, 0, 2]
         #expect(try clients.encoded == row && FailoverClients(decoding: row.span.bytes) == clients)
         #expect(FailoverClients.key(servedBy: .remote, of: "r").bytes == [59, 15, 2, 1, 114])
-        #expect(StandInRecord(region: "r", kind: .ended).encoded == [1, 1, 114, 2])
+        #expect(StandInRecord(region: "r", kind: .ended).encoded == [1, 1, 114, 2, 0])
         #expect(StandInRecord.key(of: "r").bytes == [59, 16, 1, 114])
         var command: [UInt8] = []
         StandInCommand.addClients(region: "r", clients).write(to: &command)

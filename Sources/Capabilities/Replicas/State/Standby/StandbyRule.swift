@@ -76,7 +76,7 @@ package struct StandbyRecord: Equatable, Sendable {
     package var hasSkippedBackfill = false
     /// The subset of ``rules`` that the region adopted when it took over from this one. Each stays in force here, but
     /// ends with the switch-over back if that region has removed it.
-    var handedOverRules: [StandbyRule] = []
+    package internal(set) var handedOverRules: [StandbyRule] = []
 
     package init(
         region: String, rules: [StandbyRule] = [], backfill: Backfill? = nil, hasSkippedBackfill: Bool = false,

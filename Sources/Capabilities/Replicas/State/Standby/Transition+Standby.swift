@@ -28,6 +28,7 @@ extension Transition {
         case .storeIncomingRules(let region, let session, let rules):
             try requireCurrentSession(session: session, of: region, in: txn)
             try save(StandbyRecord(region: region, rules: rules), .incoming, in: &txn)
+            try verifyUnlistedReplicas(of: region, in: &txn)
         case .retry(let region, let numbers):
             for number in numbers {
                 guard let row = try replicationRow(number, in: txn),
@@ -86,7 +87,7 @@ extension Transition {
         var record = try store.standby.record(.outgoing, of: region, in: txn)
         guard !record.rules.isEmpty else { return }
         if try store.replicas.region(region, in: txn)?.lastPromotion == nil,
-            try store.standby.standInKind(of: region, in: txn) == nil
+            try [nil, .removed].contains(store.standby.standInKind(of: region, in: txn))
         {
             try setStandIn(.firstPrimary, of: region, in: &txn)
         }
