@@ -13,13 +13,19 @@ package struct Moment: Sendable {
     private static let dayNames = ["today", "yesterday"]
     private static let millisecondsPerDay: Int64 = 86_400_000
     /// The end of the year 9999.
-    private static let millisecondsMax: Int64 = 253_402_300_799_999
+    package static let millisecondsMax: Int64 = 253_402_300_799_999
 
     private let value: Value
     /// Completes a sentence that starts with the text.
     package private(set) var warning: String?
 
     package init(_ text: String) throws(InvalidValue) {
+        try self.init(
+            text, expecting: "a time like 2026-01-31T12:00:00Z, 2026-01-31 or yesterday, or an age like 1h30m")
+    }
+
+    /// - Parameter forms: Completes the error "is not ..." for text that has none of the known forms.
+    package init(_ text: String, expecting forms: String) throws(InvalidValue) {
         let text = text.trimmed
         let ageText = text.lowercased().hasSuffix(" ago") ? String(text.dropLast(" ago".count)) : text
         if let daysAgo = Self.dayNames.firstIndex(of: text.lowercased()) {
@@ -33,7 +39,7 @@ package struct Moment: Sendable {
             value = .absolute(millisecondsSince1970: try time.millisecondsSince1970())
             warning = time.hasIgnoredText ? "has text after its time zone, which is ignored" : nil
         } else {
-            throw InvalidValue("is not a time like 2026-01-31T12:00:00Z, 2026-01-31 or yesterday, or an age like 1h30m")
+            throw InvalidValue("is not \(forms)")
         }
     }
 

@@ -5,7 +5,8 @@ package enum SecretCommands {
     package static var all: [any ParsableCommand.Type] {
         [
             SecretGet.self, SecretSet.self, SecretEdit.self, SecretList.self, SecretHistory.self, SecretRollback.self,
-            SecretDiff.self, SecretCopy.self, SecretExport.self, SecretRotate.self, SecretDelete.self,
+            SecretDiff.self, SecretCopy.self, SecretExport.self, SecretRotate.self, SecretExpires.self,
+            SecretDelete.self,
             SecretRestore.self, SecretWatchCommand.self,
         ]
     }

@@ -89,8 +89,7 @@ struct ExpiryFindings {
         let arn = store.secrets.arn(of: record).description
         let owner = Finding.Owner.secret(record.account, arn: arn)
         let tag = ExpiryTag.key.rawValue
-        let setTagCommand = AWSCommand.text(
-            "secretsmanager", "tag-resource", "--secret-id", arn, "--tags", "Key=\(tag),Value=YYYY-MM-DD")
+        let setTagCommand = "conclave secret expires \(arn.asShellWord) YYYY-MM-DD"
         let replicaAdvice = primaryRegion.map { "Change the primary of this replica, in the region \($0)." }
         guard problem != .invalidTag, let expiry = record.expiry else {
             let text =
