@@ -45,7 +45,9 @@ COMMAND = re.compile(r"(?:^|: |&& )((?:conclave|aws|rm) .*?)(?= ; | && |$)")
 # A command in a message, after the words that say where to run it, or quoted and followed by "here".
 MESSAGE_STEP = re.compile(r"([^.\n]*): (?:sudo )?(conclave [^\n]*)|'(conclave [^']*)' here")
 # Commands that only show something, and the runner, which the operator starts anyway.
-NEEDLESS = re.compile(r"conclave (region (standby )?list|rotation show|function runner|cluster status)|aws sts ")
+NEEDLESS = re.compile(
+    r"conclave (region (standby )?list|rotation show|function runner|cluster status)|(conclave with )?aws sts "
+)
 
 
 def commands_in(advice: str) -> list[list[str]]:
@@ -135,7 +137,9 @@ class Operator:
         has_acted = False
         for site, finding in findings:
             place = self._place(site, finding)
-            commands = commands_in(finding.advice.replace("ITS_ENDPOINT", place.node.endpoint))
+            # The operator's shell for a site has that site's connection. Older releases write ITS_ENDPOINT.
+            advice = finding.advice.replace(" --profile ITS_PROFILE", "").replace("ITS_ENDPOINT", place.node.endpoint)
+            commands = commands_in(advice)
             key = (
                 place,
                 str([without_data_directory(command) for command in commands] or (finding.code, finding.subject)),

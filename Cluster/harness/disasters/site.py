@@ -383,6 +383,8 @@ class Site(NodeGroup[SiteNode]):
         if is_peer:
             program = [*self._shared.network.prefix(self.node.slot), *program]
         environment = plain_environment() if "--data-dir" in arguments else self.node.client_environment()
+        # `conclave with aws` finds the AWS CLI beside this Python.
+        environment["PATH"] = f"{Path(sys.executable).parent}:{environment['PATH']}"
         stdout, stderr = self.folder / "stdout", self.folder / "stderr"
         started = time.monotonic()
         with stdout.open("w") as out, stderr.open("w") as err:

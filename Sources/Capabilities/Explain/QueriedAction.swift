@@ -61,7 +61,7 @@ struct QueriedAction {
         }
         guard name != "retiregrant" else {
             throw CommandFailure(
-                "\(text) is decided by the grant: 'aws kms list-grants' shows its retiring principal, its issuer and its grantee"
+                "\(text) is decided by the grant: 'conclave with aws kms list-grants' shows its retiring principal, its issuer and its grantee"
             )
         }
         let matchingServices = services.filter { [service] in $0.name == service }

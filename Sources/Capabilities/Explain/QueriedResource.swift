@@ -134,7 +134,8 @@ struct QueriedResource {
             resource.blocker = ("There is no role \(arn).", "Name the role by its exact ARN: \(fullARN)")
         } else {
             resource.blocker = (
-                "There is no role \(arn).", "Create the role; 'aws iam list-roles' shows those that there are."
+                "There is no role \(arn).",
+                "Create the role; 'conclave with aws iam list-roles' shows those that there are."
             )
         }
         return resource

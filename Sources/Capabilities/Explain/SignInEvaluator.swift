@@ -136,7 +136,8 @@ struct SignInEvaluator {
             matches.append(trustCheck)
         }
         guard let first = matches.first else {
-            throw CommandFailure("no enabled account has the role '\(text)'; 'aws iam list-roles' lists the roles")
+            throw CommandFailure(
+                "no enabled account has the role '\(text)'; 'conclave with aws iam list-roles' lists the roles")
         }
         guard matches.count == 1 else {
             throw CommandFailure(

@@ -87,10 +87,10 @@ extension ComparisonQueries {
         let command =
             switch resource {
             case .secret:
-                AWSCommand.fillingPlaceholder(
-                    AWSCommand.text(
-                        region: region, "secretsmanager", "stop-replication-to-replica", "--secret-id", arn),
-                    endpoint: "ITS_ENDPOINT")
+                AWSCommand.selecting(
+                    .otherRegion,
+                    in: AWSCommand.text(
+                        region: region, "secretsmanager", "stop-replication-to-replica", "--secret-id", arn))
             case .parameter(let id, _):
                 "conclave region standby detach \(id.name.path) --account \(id.account) --data-dir ITS_DIRECTORY"
             }

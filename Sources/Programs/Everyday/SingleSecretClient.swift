@@ -19,7 +19,7 @@ struct SingleSecretClient {
     init(_ id: String, _ options: ClientOptions) throws {
         let reference = try RawSetting(text: id, origin: "SECRET").parse(ValueReference.parse)
         guard reference.source.kind == .secret else {
-            throw ValidationError("this command takes only secrets; for a parameter, use 'aws ssm'")
+            throw ValidationError("this command takes only secrets; for a parameter, use 'conclave with aws ssm'")
         }
         guard reference == ValueReference(id: id) else {
             throw ValidationError(

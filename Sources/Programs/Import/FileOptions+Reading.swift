@@ -1,3 +1,4 @@
+internal import AWSClient
 internal import CommandLine
 internal import Crypto
 
@@ -10,7 +11,7 @@ extension ImportCommands.FileOptions {
         let text = try ImportFile.read(path, format: format, allowsEncrypted: allowEncrypted)
         let fileGuard = FileGuard(
             path: path, format: format, prefix: prefix, allowsEncrypted: allowEncrypted, secret: secret,
-            connectionOptions: RunAdvice.connectionOptions(in: CommandLine.arguments))
+            connectionOptions: ConnectionFlags().words)
         let reader = FileReader(fileGuard: fileGuard, isForced: force, skipsPlaceholders: skipPlaceholders)
         do throws(InvalidValue) {
             if !force { try fileGuard.checkFormat(of: text) }

@@ -1,3 +1,4 @@
+internal import AWSClient
 internal import CommandLine
 internal import Encodings
 
@@ -14,7 +15,7 @@ struct MissingFolderWarning: Encodable {
     init?(_ entries: [ImportReport.Entry], isDryRun: Bool) {
         let written = entries.filter { $0.result.verb != nil }
         guard written.contains(where: { !$0.name.contains("/") }) else { return nil }
-        let options = RunAdvice.connectionOptions(in: CommandLine.arguments).map { " " + $0.asShellWord }.joined()
+        let options = ConnectionFlags().words.map { " " + $0.asShellWord }.joined()
         undo =
             isDryRun ? [] : Self.deletion(of: written, options: options) + Self.rollbacks(of: written, options: options)
 

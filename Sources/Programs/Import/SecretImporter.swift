@@ -124,7 +124,7 @@ package struct SecretImporter {
         if !isNew { try description.requireSuccess() }
         guard description.json?["DeletedDate"] == nil else {
             throw InvalidValue(
-                "is scheduled for deletion in the cluster; 'aws secretsmanager restore-secret' brings it back")
+                "is scheduled for deletion in the cluster; 'conclave secret restore' brings it back")
         }
         let secret = isNew ? secret.withImpliedPrevious : secret
         let (missingLabels, differingLabels, change) = try await compare(secret, name, with: description.labels)

@@ -6,8 +6,10 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -15,8 +17,9 @@ import pytest
 from support import findings
 from support.identities import client_with_credentials, document
 from support.keys import new_account_root
+from support.manual import Terminal
 from support.marks import LONG
-from support.node import ACCOUNT, Node
+from support.node import ACCOUNT, Node, executable
 from support.operator import conclave
 from support.parameters import User, get, parameter_policy, put, statement
 from support.waiting import wait_for
@@ -88,14 +91,64 @@ def remote_status(node: Node, **variables: str) -> tuple[int, list[dict]]:
     return done.returncode, json.loads(done.stdout)["findings"]
 
 
-def test_advice_includes_the_account_and_endpoint(deployment):
+def test_advice_includes_the_account_and_is_the_same_everywhere(deployment):
     remote = {finding["code"]: finding for finding in remote_status(deployment.node)[1]}
     for code in ADVISED:
         advice = deployment.local[code]["advice"]
-        assert (
-            advice.startswith(f"With a key of account {deployment.account}: aws ") and remote[code]["advice"] == advice
+        assert advice.startswith(f"With a key of account {deployment.account}: conclave with aws ")
+        assert remote[code]["advice"] == advice and "--endpoint-url" not in advice
+        assert advice.count("aws ") == advice.count("conclave with aws ") == 2
+
+
+def test_status_says_how_its_commands_reach_this_cluster(deployment):
+    node = deployment.node
+    variables = node.client_environment()
+
+    def last_line(*options: object, **environment: str) -> str:
+        return conclave("status", *options, **environment).stdout.splitlines()[-1]
+
+    assert last_line(**variables).startswith("    ")
+    assert last_line("--data-dir", node.data, **variables).startswith("    ")
+    assert last_line("--region", node.region, **variables) == (
+        f"Add --region {node.region} to these commands, unless they have --data-dir; "
+        "in 'conclave with', before the program."
+    )
+    for shell in ({}, {"AWS_ENDPOINT_URL": "https://127.0.0.1:1"}):
+        assert last_line("--data-dir", node.data, **shell).endswith(
+            f"this cluster, which has a node at {node.endpoint}."
         )
-        assert advice.count("aws ") == advice.count(f" --endpoint-url {deployment.node.endpoint}") == 2
+
+
+@pytest.mark.parametrize(
+    ("grantee", "advised"), [("--user", "access key create new"), ("--group", "with aws iam create-group")]
+)
+def test_advice_of_an_error_works_with_the_repeated_flags(deployment, grantee, advised, tmp_path):
+    node = deployment.node
+    key = {name: text for name, text in node.client_environment().items() if "KEY" in name}
+    terminal = Terminal(tmp_path, **key)
+    flags = f"--endpoint-url {node.endpoint} --region {node.region} --ca-bundle {node.ca_file}"
+    grant = f"conclave access grant {grantee} new --read 'a/*' {flags}"
+    error, reminder = terminal.attempt(grant).stderr.splitlines()
+    command = re.search(r"create it with '(.*?)'", error)[1]
+    assert command.startswith(f"conclave {advised}") and reminder.startswith(f"Add {flags} to these commands")
+    terminal.run(command.replace(" aws ", f" {flags} aws ") if " aws " in command else f"{command} {flags}")
+    terminal.run(grant)
+
+
+def test_pasted_advice_moves_an_expiry(deployment, tmp_path, request):
+    node = deployment.node
+    arn = node.client().describe_secret(SecretId="other/0")["ARN"]
+    (finding,) = [each for each in findings.findings_with_code(node, "secret-expired") if each["subject"] == arn]
+    terminal = Terminal(tmp_path, **{name: text for name, text in node.client_environment().items() if "AWS_" in name})
+    command = finding["advice"].removeprefix("Renew the value, then: ")
+    tags = node.client().describe_secret(SecretId=arn)["Tags"]
+    request.addfinalizer(lambda: node.client().tag_resource(SecretId=arn, Tags=tags))
+    terminal.run(command.replace("YYYY-MM-DD", "2090-01-01"))
+    wait_for(
+        lambda: arn not in [each["subject"] for each in findings.findings_with_code(node, "secret-expired")],
+        findings.SECONDS,
+        "the finding to end",
+    )
 
 
 @pytest.mark.parametrize("code", ADVISED)
@@ -103,8 +156,8 @@ def test_pasted_advice_changes_only_its_own_account(deployment, code, tmp_path):
     node = deployment.node
     tenant = deployment.tenant.credentials
     advice = deployment.local[code]["advice"]
-    # Checked before anything runs: a command without the endpoint could call AWS.
-    assert advice.count("aws ") == advice.count(f" --endpoint-url {node.endpoint}") > 0
+    # Checked before anything runs: a bare command could call AWS.
+    assert advice.count("aws ") == advice.count("conclave with aws ") > 0
     (tmp_path / "FILE").write_text(document("sts:AssumeRole", Principal={"AWS": deployment.account}))
     (tmp_path / "POLICIES").write_text("[{}]")
     root = {"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key}
@@ -122,9 +175,9 @@ def test_pasted_advice_changes_only_its_own_account(deployment, code, tmp_path):
             "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"],
             "AWS_EC2_METADATA_DISABLED": "true",
             "HOME": str(tmp_path),
-            "PATH": f"{AWS.parent}:{os.environ['PATH']}",
+            "PATH": f"{Path(executable()).parent}:{AWS.parent}:{os.environ['PATH']}",
         }
-        command = ["sh", "-c", advice[advice.index("aws ") :]]
+        command = ["sh", "-c", advice[advice.index("conclave with ") :]]
         return subprocess.run(
             command, cwd=tmp_path, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60
         )

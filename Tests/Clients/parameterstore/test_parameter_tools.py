@@ -193,7 +193,7 @@ def test_watch_reports_parameters_and_secrets_under_names_that_get_accepts(node,
 
 
 def test_unsupported_parameter_arguments_get_a_clear_error(node):
-    assert "for a parameter, use 'aws ssm'" in run_command(node, "secret", "delete", "ssm:/a").stderr
+    assert "for a parameter, use 'conclave with aws ssm'" in run_command(node, "secret", "delete", "ssm:/a").stderr
     assert "only a whole parameter can be watched" in run_command(node, "secret", "watch", "ssm:/a:1").stderr
 
 

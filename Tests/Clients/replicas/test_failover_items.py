@@ -101,7 +101,7 @@ def test_an_item_created_after_the_promotion_outlasts_a_name_conflict(standby):
         assert error_of(moved, "ssm:GetParameter", {"Name": f"/{name}"}) == error
     assert {each["Name"] for each in moved.client().list_secrets()["SecretList"]} == {"app/db", "app/lost"}
     [advice] = [each["advice"] for each in conflicts() if ":secret:app/lost" in each["subject"]]
-    assert advice.count(f"aws --region {AWAY} secretsmanager ") == 2
+    assert advice.count(f"conclave with aws --region {AWAY} secretsmanager ") == 2
 
 
 @LONG

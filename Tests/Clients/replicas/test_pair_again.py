@@ -14,6 +14,7 @@ from support.failover_calls import create, promote, wait_for_replicas
 from support.findings import findings_with_code, warnings
 from support.marks import LONG
 from support.operator import conclave
+from support.region_advice import run_aws_advice
 from support.regions import ARRIVES_SECONDS, AWAY, HOME
 from support.stand_in import region, scene  # noqa: F401
 from support.standby import standby, wait_for_value  # noqa: F401
@@ -108,7 +109,7 @@ def test_a_requested_replica_is_requested_again(standby):
     (finding,) = wait_for_orphans(standby.away, 1)
     assert run_commands(finding, standby.home) == [f"region accounts share {AWAY}"]
     assert f"replicate-secret-to-regions --secret-id {arn} --add-replica-regions Region={AWAY}" in finding["advice"]
-    standby.home.client().replicate_secret_to_regions(SecretId=arn, AddReplicaRegions=[{"Region": AWAY}])
+    run_aws_advice(standby, standby.away, finding)
     wait_for_value(standby.away, "db", "2")
     wait_until_green(standby)
 

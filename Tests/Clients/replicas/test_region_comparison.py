@@ -20,6 +20,7 @@ from support.identities import document
 from support.marks import LONG
 from support.node import Node
 from support.operator import conclave
+from support.region_advice import run_aws_advice
 from support.regions import ARRIVES_SECONDS, AWAY, Regions
 from support.standby import secret_value, standby, wait_for_value  # noqa: F401
 from support.switch_over import save_snapshot, switch_over
@@ -119,6 +120,19 @@ def test_replica_that_missed_its_removal_is_a_finding_until_it_is_detached(regio
     command = finding["advice"].removeprefix(f"In {AWAY}: conclave ").replace("ITS_DIRECTORY", str(regions.away.data))
     assert conclave(*command.split()).returncode == 0
     wait_for(lambda: not findings(), 2 * ARRIVES_SECONDS, "the finding's end", every=0.5)
+
+
+@LONG
+def test_advice_for_an_orphaned_secret_reaches_the_other_region(regions: Regions) -> None:
+    with forgotten_by(regions, regions.away):
+        regions.home.client().delete_secret(SecretId="app/db", ForceDeleteWithoutRecovery=True)
+
+    (finding,) = wait_for(
+        lambda: findings_with_code(regions.home, "region-replica-orphaned"), 2 * ARRIVES_SECONDS, "the finding", every=1
+    )
+    assert finding["advice"].startswith(f"In {AWAY}: conclave with --profile ITS_PROFILE aws ")
+    run_aws_advice(regions, regions.home, finding)
+    assert regions.away.client().describe_secret(SecretId="app/db").get("PrimaryRegion") != regions.home.region
 
 
 @LONG

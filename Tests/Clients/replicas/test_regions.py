@@ -223,9 +223,9 @@ def test_missing_kms_key_in_the_replica_region_fails_replication(regions, home, 
     arn = home.describe_secret(SecretId=name)["ARN"]
     finding = wait_for_finding(regions.home, "replica-failed", arn)
     assert "alias/own is not found" in finding["text"]
-    assert finding["advice"].endswith(
-        f"replicate-secret-to-regions --secret-id {arn} --add-replica-regions "
-        f"Region={AWAY},KmsKeyId=KEY --endpoint-url {regions.home.endpoint}"
+    assert finding["advice"] == (
+        f"conclave with aws --region {regions.home.region} secretsmanager replicate-secret-to-regions "
+        f"--secret-id {arn} --add-replica-regions Region={AWAY},KmsKeyId=KEY"
     )
     home.replicate_secret_to_regions(
         SecretId=arn, AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": make_key(regions.away)}]

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -16,6 +14,7 @@ from support.identities import client_with_credentials
 from support.marks import LONG
 from support.node import Node
 from support.operator import conclave
+from support.region_advice import run_aws_advice
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions
 from support.standby import secret_value, share_accounts, standby, wait_for_value  # noqa: F401
 from support.standby_access import (
@@ -40,18 +39,6 @@ def key_policy(node: Node, via_region: str) -> str:
         {"Effect": "Allow", "Principal": root, "Action": "kms:*", "Resource": "*"},
         {"Effect": "Allow", "Principal": {"AWS": "*"}, "Action": "kms:Decrypt", "Resource": "*", "Condition": via},
     )
-
-
-def run_aws_advice(regions: Regions, finding: dict) -> None:
-    """Runs the AWS CLI commands of a finding. Both regions accept the home's root key and have their own authority."""
-    authorities = regions.directory / "authorities.pem"
-    authorities.write_text("".join(Path(node.ca_file).read_text() for node in regions.nodes))
-    environment = {**regions.home.client_environment(), "AWS_CA_BUNDLE": str(authorities)}
-    environment["PATH"] = f"{Path(sys.executable).parent}:{environment['PATH']}"
-    script = finding["advice"][finding["advice"].index(": ") + 2 :].replace("STANDBY_URL", regions.away.endpoint)
-    script = script.replace("--endpoint-url ENDPOINT", f"--endpoint-url {regions.home.endpoint}")
-    done = subprocess.run(["sh", "-c", script], env=environment, cwd=regions.directory, capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr
 
 
 def test_a_deny_on_the_primary_holds_on_every_read_path(standby: Regions) -> None:  # noqa: F811
@@ -124,7 +111,7 @@ def test_values_are_withheld_until_the_standby_has_the_new_key(standby: Regions)
     home.update_secret(SecretId="db", KmsKeyId=key)
     wait_for_read(standby.away, "db", "DecryptionFailure")
 
-    run_aws_advice(standby, wait_for_finding(standby.home, "standby-key-missing"))
+    run_aws_advice(standby, standby.home, wait_for_finding(standby.home, "standby-key-missing"))
     wait_for_read(standby.away, "db", None)
     assert standby.away.client().describe_secret(SecretId="db")["KmsKeyId"] == "alias/prod"
     assert standby.region_json(standby.home, "standby", "add", AWAY)["warnings"] == []
@@ -179,7 +166,7 @@ def test_keys_that_differ_are_reported(standby: Regions) -> None:  # noqa: F811
 
     code = "standby-key-policy-differs"
     subject = f"arn:aws:kms:{AWAY}:{user['Arn'].split(':')[4]}:alias/other"
-    run_aws_advice(standby, wait_for_finding(standby.home, code, subject))
+    run_aws_advice(standby, standby.home, wait_for_finding(standby.home, code, subject))
     wait_for(lambda: len(findings_with_code(standby.home, code)) == 2, ARRIVES_SECONDS, "the finding to end", every=0.5)
 
 

@@ -146,9 +146,12 @@ def test_standby_needs_a_runner_and_the_primarys_keys(regions: Regions, tmp_path
         kms = home.client(service="kms")
         kms.create_alias(AliasName="alias/app", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
         home.client().create_secret(Name="keyed", SecretString="value", KmsKeyId="alias/app")
-        assert f"--endpoint-url {home.endpoint}" in wait_for_item(home, "standby-key-missing")["advice"]
+        assert "conclave with aws kms get-key-policy" in wait_for_item(home, "standby-key-missing")["advice"]
         item = wait_for_item(away, "standby-key-missing")
-        assert item["region"] == HOME and "--endpoint-url ITS_ENDPOINT" in item["advice"]
+        assert item["region"] == HOME and "conclave with aws" not in item["advice"]
+        assert "conclave with --profile ITS_PROFILE aws kms get-key-policy" in item["advice"]
+        shown = conclave("region", "standby", "check", "--data-dir", away.data).stdout
+        assert "Replace ITS_PROFILE and STANDBY_PROFILE with your profile" in shown
         assert not check(away)["is_ready"]
 
 

@@ -17,8 +17,10 @@ extension GrantEditor {
             return DeclaredGrant(trust, right: grant.right, pattern: pattern.text)
         }
         guard let name = try? identities.identity(of: holder(of: grant)).name else {
+            let command =
+                grant.kind == .user ? "conclave access key create NAME" : "conclave with aws iam create-\(grant.kind)"
             throw CommandFailure(
-                "the \(grant.kind) does not exist; create it with 'aws iam create-\(grant.kind)'"
+                "the \(grant.kind) does not exist; create it with '\(command)'"
                     + (grant.kind == .group ? ", or write 'team' for a group of your identity provider" : ""))
         }
         if grant.kind == .role, let trust = storedTrust(ofRole: name) {

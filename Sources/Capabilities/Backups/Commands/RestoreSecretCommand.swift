@@ -182,7 +182,7 @@ extension SnapshotCommands {
                     case .refusal(SecretFailure.secretAlreadyExists):
                         "exists in the cluster, and stays as it is; \(alternative)"
                     case .nameScheduledForDeletion:
-                        "is scheduled for deletion, and still there: RestoreSecret brings it back ('aws secretsmanager restore-secret'); "
+                        "is scheduled for deletion, and still there: RestoreSecret brings it back ('conclave secret restore'); "
                             + alternative
                     default: "cannot be restored: \(failure)"
                     }

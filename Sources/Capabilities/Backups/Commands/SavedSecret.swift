@@ -18,7 +18,7 @@ struct SavedSecret: Sendable {
             + (replicaRole == .primary ? ["its replicas are not restored"] : [])
     }
 
-    static let pausedRotationNote = "its rotation is paused until you run 'aws secretsmanager rotate-secret'"
+    static let pausedRotationNote = "its rotation is paused until you run 'conclave secret rotate'"
 }
 
 /// The encoding for a temporary file.

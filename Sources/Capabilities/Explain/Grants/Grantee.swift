@@ -28,7 +28,12 @@ struct Grantee {
             let arn = try await callForGrantee("Get\(kind.rawValue)", ignoring: "NoSuchEntity")?.texts("Arn").first(
                 where: isOfSameKind)
         else {
-            let command = kind == .role ? "conclave sign-in grant" : "aws iam create-\(kind.rawValue.lowercased())"
+            let command =
+                switch kind {
+                case .role: "conclave sign-in grant"
+                case .user: "conclave access key create \(name.asOneLine.asShellWord)"
+                case .group: "conclave with aws iam create-group --group-name \(name.asOneLine.asShellWord)"
+                }
             throw CommandFailure(
                 "\(displayName) does not exist; check the name, or create it with '\(command)'"
                     + (kind == .group ? "; for a group of your identity provider, use --team" : "")

@@ -52,7 +52,7 @@ extension AccountManager {
         guard let account = try services.identities.account(id) else { throw CommandFailure.noAccount(id) }
         do throws(IdentityFailure) { return try account.identities.openIDProvider(arn) } catch {
             throw CommandFailure(
-                "there is no \(arn); 'aws iam list-open-id-connect-providers' shows those that there are")
+                "there is no \(arn); 'conclave with aws iam list-open-id-connect-providers' shows those that there are")
         }
     }
 

@@ -159,7 +159,8 @@ package struct QueriedCaller: RequestOrigin {
         let identity: Identity
         do throws(IdentityFailure) { identity = try lookup(name) } catch {
             throw CommandFailure(
-                "the account \(account) has no \(kind) '\(name)'; 'aws iam list-\(kind)s' shows those that there are")
+                "the account \(account) has no \(kind) '\(name)'; 'conclave with aws iam list-\(kind)s' shows those that there are"
+            )
         }
         if let arn, arn != identity.arn {
             throw CommandFailure("there is no \(arn); the \(kind) \(identity.name) is \(identity.arn)")

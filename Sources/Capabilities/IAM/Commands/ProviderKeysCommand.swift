@@ -18,7 +18,7 @@ package struct ProviderKeysCommand: AsyncParsableCommand {
               kubectl get --raw /openid/v1/jwks | conclave access provider-keys arn:aws:iam::123456789012:oidc-provider/kubernetes.example.org -
             """)
     @OptionGroup var node: LocalNodeOptions
-    @Argument(help: "ARN of the provider, as 'aws iam create-open-id-connect-provider' prints it.")
+    @Argument(help: "ARN of the provider, as 'conclave with aws iam create-open-id-connect-provider' prints it.")
     var provider: String
     @Argument(
         help:

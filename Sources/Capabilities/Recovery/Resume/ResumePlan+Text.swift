@@ -186,7 +186,7 @@ extension ResumePlan.PausedRegion {
         guard !lost.isEmpty else { return "" }
         let alternative = isReverted ? "" : ", or restore again and resume before anything is written"
         return "These changes of \(region) are NOT taken. Its values stay there as versions: read one by its id, with "
-            + "'aws secretsmanager get-secret-value --version-id'.\n"
+            + "'conclave secret get --version-id'.\n"
             + lost.text(itemsMax: .max) + """
                 'deleted' means that only this cluster has it: keep it if it was created here. \
                 Final deletions are never taken. Nor is an item that was also \

@@ -7,7 +7,7 @@ internal import JSON
 internal import NIOHTTP1
 internal import RotationClient
 
-/// `conclave function`: a shortcut for the equivalent `aws lambda` and `aws iam` commands.
+/// `conclave function`: a shortcut for the equivalent calls of Lambda and IAM.
 ///
 /// The executable adds `conclave function runner` to these subcommands, because the runner is a separate program.
 package enum FunctionCommands {

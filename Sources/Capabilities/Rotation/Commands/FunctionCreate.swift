@@ -120,7 +120,7 @@ struct FunctionCreate: AsyncParsableCommand {
         function.variables = variables
         guard try await function.existing(using: client) == nil else {
             throw ClientFailure(
-                "the function '\(name)' exists: choose another name, or change it with 'aws lambda update-function-configuration'"
+                "the function '\(name)' exists: choose another name, or change it with 'conclave with aws lambda update-function-configuration'"
             )
         }
         let view = try await function.create(using: client)

@@ -97,6 +97,7 @@ extension FunctionQueries {
         let subject = "\(copy.arn) from \(region)"
         if let ownFunction = try function(copy.arn), !ownFunction.isUnchangedCopy(from: region) {
             guard try !hasSameCodeAndSettings(ownFunction, copy) else { return nil }
+            // `conclave function delete` would also delete the function's role, which the regions may share.
             return Finding(
                 RotationFindingCode.standbyFunctionConflict, subject: subject, owner: .account(key.account),
                 text:

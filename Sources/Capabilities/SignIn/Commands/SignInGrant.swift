@@ -78,10 +78,10 @@ extension SignInCommands {
             let client = try options.client()
             let grant = try await target.makeGrant(
                 try await GrantOptions.fetchSettings(by: client), requiresSecondFactor: false, by: client)
-            let advice = "'aws iam get-role --role-name \(target.name.asOneLine)' shows the trust policy"
+            let advice = "'conclave with aws iam get-role --role-name \(target.name.asOneLine)' shows the trust policy"
             guard let role = try await target.fetchRole(by: client) else {
                 throw CommandFailure(
-                    "there is no role '\(target.name.asOneLine)'; 'aws iam list-roles' lists the roles")
+                    "there is no role '\(target.name.asOneLine)'; 'conclave with aws iam list-roles' lists the roles")
             }
             guard let policy = grant.removing(from: role.policy) else {
                 throw CommandFailure("the role has no such grant, so nothing was changed; \(advice)")
@@ -176,7 +176,8 @@ struct GrantOptions: ParsableArguments {
         let text = String(decoding: answer.text("AssumeRolePolicyDocument")?.percentDecoded ?? [], as: UTF8.self)
         guard let policy = try? JSONReader.read(text.utf8.span.bytes) else {
             throw CommandFailure(
-                "the role's trust policy cannot be read; write it with 'aws iam update-assume-role-policy'")
+                "the role's trust policy cannot be read; write it with 'conclave with aws iam update-assume-role-policy'"
+            )
         }
         return (arn, text, policy)
     }

@@ -44,9 +44,9 @@ extension StandbyKeyQueries {
                 StandbyFindingCode.standbyKeyMissing, subject: subject(name, of: account, in: region),
                 owner: .account(account),
                 text: "Region \(region) has no KMS key with the alias \(name), so what that key encrypts here waits. "
-                    + "In the commands, replace STANDBY_URL with that region's endpoint. "
+                    + "In the commands, replace STANDBY_PROFILE with your profile for that region. "
                     + "If that alias names a signing or HMAC key there, delete the alias first.",
-                advice: "\(savePolicyCommand(of: name, account, for: region)) && "
+                advice: "\(savePolicyCommand(of: name, account, for: region)) && \(standbyGuard(account)) && "
                     + "key=$(\(createKey) --query KeyMetadata.KeyId --output text) && "
                     + "\(createAlias) --target-key-id \"$key\"",
                 gracePeriod: .seconds(8))
@@ -55,14 +55,16 @@ extension StandbyKeyQueries {
                 StandbyFindingCode.standbyKeyUnmatched, subject: "\(arn) in \(region)", owner: .account(account),
                 text: "The replica waits, because its KMS key has no alias in account \(account). A standby finds its "
                     + "own key by that alias.",
-                advice: "Give the key an alias with 'aws kms create-alias', or use a key of the account that has one.",
+                advice:
+                    "Give the key an alias with 'conclave with aws kms create-alias', or use a key of the account that has one.",
                 gracePeriod: .seconds(8))
         case .mixedKeys?:
             return Finding(
                 StandbyFindingCode.standbyKeyUnmatched, subject: "\(arn) in \(region)", owner: .account(account),
                 text:
                     "The replica waits, because the secret's labelled versions are not all under its current KMS key.",
-                advice: "Repeat 'aws secretsmanager update-secret --kms-key-id' as a caller who may use both keys, "
+                advice:
+                    "Repeat 'conclave with aws secretsmanager update-secret --kms-key-id' as a caller who may use both keys, "
                     + "and remove your own labels from older versions.",
                 gracePeriod: .seconds(8))
         default: return nil
@@ -80,7 +82,7 @@ extension StandbyKeyQueries {
                     owner: .account(difference.account),
                     text: difference.text(primary: store.scope.region, standby: record.region)
                         + " After a promotion or a switch-over, callers whom only this region's key refuses can read."
-                        + " In the commands, replace STANDBY_URL with the endpoint of \(record.region).",
+                        + " In the commands, replace STANDBY_PROFILE with your profile for \(record.region).",
                     advice: advice(for: difference, in: record.region), gracePeriod: .seconds(8))
             }
             let denyFindings = report.regionalDenies.map { name in
@@ -130,14 +132,15 @@ extension StandbyKeyQueries {
 
     private func advice(for difference: KeyDifference, in region: String) -> String {
         let findKey =
-            "key=$(\(standbyCommand(in: region, "describe-key", "--key-id", difference.alias)) "
+            "\(standbyGuard(difference.account)) && "
+            + "key=$(\(standbyCommand(in: region, "describe-key", "--key-id", difference.alias)) "
             + "--query KeyMetadata.KeyId --output text)"
         func run(_ operation: String) -> String {
             "\(findKey) && \(standbyCommand(in: region, operation)) --key-id \"$key\""
         }
         return switch difference.comparison {
         case .enabledOnlyInStandby:
-            "To use the key again, run 'aws kms enable-key' in \(store.scope.region). Otherwise disable its counterpart too. "
+            "To use the key again, run 'conclave with aws kms enable-key' in \(store.scope.region). Otherwise disable its counterpart too. "
                 + "With a key of account \(difference.account): \(run("disable-key"))"
         case .grantsDiffer:
             "Give both keys the same grants. With a key of account \(difference.account): \(run("list-grants"))"
@@ -168,8 +171,12 @@ extension StandbyKeyQueries {
     }
 
     private func standbyCommand(in region: String, _ arguments: String...) -> String {
-        (["aws", "kms"] + arguments.map(\.asShellWord) + ["--region", region, "--endpoint-url", "STANDBY_URL"])
-            .joined(separator: " ")
+        AWSCommand.selecting(.standby, in: AWSCommand.text(["kms"] + arguments + ["--region", region]))
+    }
+
+    /// The standby's profile may have a key of another account than the primary's.
+    private func standbyGuard(_ account: AccountID) -> String {
+        AWSCommand.selecting(.standby, in: AWSCommand.accountGuard(account))
     }
 }
 

@@ -104,13 +104,13 @@ extension StandbyReport.Item {
         }
     }
 
-    /// Names the region in advice for another one, and keeps the local directory and endpoint out of its commands.
+    /// Names the region in advice for another one, and keeps the local directory and connection out of its commands.
     func seen(from localRegion: String) -> Self {
         guard region != localRegion else { return self }
         var item = self
         item.advice =
             "In \(region): "
-            + AWSCommand.fillingPlaceholder(advice, endpoint: "ITS_ENDPOINT")
+            + AWSCommand.selecting(.otherRegion, in: AWSCommand.fillingPlaceholder(advice, endpoint: "ITS_ENDPOINT"))
             .replacing("--data-dir DIRECTORY", with: "--data-dir ITS_DIRECTORY")
         return item
     }

@@ -123,7 +123,7 @@ extension Finding {
             region: primary, "secretsmanager", "replicate-secret-to-regions", "--secret-id", arn,
             "--add-replica-regions", "Region=\(local)")
         return "In \(primary): unless the secret has been deleted there since, request the replica again, with its "
-            + "KmsKeyId if it has one: \(accountsStep)\(AWSCommand.fillingPlaceholder(command, endpoint: "ITS_ENDPOINT"))"
+            + "KmsKeyId if it has one: \(accountsStep)\(AWSCommand.selecting(.otherRegion, in: command))"
     }
 }
 

@@ -62,6 +62,6 @@ extension AccessDenial {
 extension FileHandles {
     /// Prints the error that ends a command, for a command that chooses its own exit status.
     package static func printError(_ error: any Error) {
-        printToStandardError(AccessDenial.rewording("Error: \(error)"))
+        printToStandardError(ConnectionFlags().addingReminder(toError: AccessDenial.rewording("Error: \(error)")))
     }
 }

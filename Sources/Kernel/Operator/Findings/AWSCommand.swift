@@ -1,10 +1,18 @@
 internal import CommandLine
 package import State
 
-/// Formats an AWS CLI command for a finding's advice, so that it is safe to paste.
+/// Formats an AWS CLI command for a finding's advice. It runs through `conclave with`, so it cannot reach AWS.
 package enum AWSCommand {
-    /// Without this option an older CLI would call AWS itself. The code that shows the advice replaces `ENDPOINT`; a
-    /// command that still has the placeholder fails.
+    /// The placeholder for the reader's profile of another region. A command that still has it fails.
+    package enum Profile: String, CaseIterable {
+        /// The region that the advice names in its "In REGION:".
+        case otherRegion = "ITS_PROFILE"
+        /// The standby, in advice that also has commands for the primary.
+        case standby = "STANDBY_PROFILE"
+    }
+
+    private static let prefix = "conclave with aws "
+    /// Nodes of release 0.12.0 and older advise a plain `aws` with this option, and expect the client to fill it in.
     private static let endpointOption = "--endpoint-url ENDPOINT"
 
     /// Formats a command that names its resource by ARN.
@@ -17,20 +25,28 @@ package enum AWSCommand {
         text(["--region", region] + arguments)
     }
 
-    /// Formats a command that names its resource without the account. A guard makes it do nothing if run with another
-    /// account's key.
+    /// Formats a command that names its resource without the account, after its ``accountGuard(_:)``.
     package static func text(in account: AccountID, _ arguments: [String]) -> String {
-        let accountQuery = text(["sts", "get-caller-identity", "--query", "Account", "--output", "text"])
-        return "With a key of account \(account): \(accountQuery) | grep -x \(account) && \(text(arguments))"
+        "With a key of account \(account): \(accountGuard(account)) && \(text(arguments))"
+    }
+
+    package static func text(_ arguments: [String]) -> String {
+        prefix + arguments.map(\.asShellWord).joined(separator: " ")
+    }
+
+    /// Formats a command that fails if it is run with another account's key.
+    package static func accountGuard(_ account: AccountID) -> String {
+        text("sts", "get-caller-identity", "--query", "Account", "--output", "text") + " | grep -x \(account)"
+    }
+
+    /// Sends the advice's commands to another region, unless they have a profile already.
+    package static func selecting(_ profile: Profile, in advice: String) -> String {
+        advice.replacing(prefix, with: "conclave with --profile \(profile.rawValue) aws ")
     }
 
     package static func hasEndpointPlaceholder(_ advice: String) -> Bool { advice.contains(endpointOption) }
 
     package static func fillingPlaceholder(_ advice: String, endpoint: String) -> String {
         advice.replacing(endpointOption, with: "--endpoint-url \(endpoint.asShellWord)")
-    }
-
-    private static func text(_ arguments: [String]) -> String {
-        (["aws"] + arguments.map(\.asShellWord) + [endpointOption]).joined(separator: " ")
     }
 }

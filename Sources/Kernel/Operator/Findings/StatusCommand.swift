@@ -36,6 +36,7 @@ package struct StatusCommand<Main: Program>: AsyncParsableCommand {
             FileHandles.print(JSONText.line(report))
         } else {
             FileHandles.print(coloured: report.text(catalog: FindingCatalog(Main.findingCodes)))
+            transport.printNotes(after: report.findings.map(\.advice))
         }
         if report.needsAttention { throw ExitCode(1) }
     }

@@ -73,7 +73,7 @@ package enum QueryTransport: Sendable {
     case adminSocket(AdminClient)
     case api(APIClient)
 
-    /// Returns the API's URL, for commands in advice; nil if the node does not report it.
+    /// Returns the API's URL, for the commands that older nodes advise; nil if the node does not report it.
     package func endpoint() -> String? {
         switch self {
         case .api(let client): return client.currentEndpoint(for: "conclave").url

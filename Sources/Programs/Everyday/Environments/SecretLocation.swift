@@ -24,7 +24,7 @@ struct SecretLocation {
     let profile: String?
 
     init(_ text: String, origin: String, client: APIClient, profile: String? = nil) throws {
-        let notSecret = CommandFailure("this command takes only secrets; for a parameter, use 'aws ssm'")
+        let notSecret = CommandFailure("this command takes only secrets; for a parameter, use 'conclave with aws ssm'")
         let selection = NameSelection(text)
         // A path of parameters does not parse as a reference.
         guard !selection.isForParameters else { throw notSecret }

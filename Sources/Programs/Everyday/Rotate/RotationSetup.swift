@@ -200,7 +200,7 @@ struct RotationSetup {
             if kind.isPersonal {
                 hint =
                     " The secret gives only the user's name. The function gives the role and the administrator's secret, which "
-                    + "names the server; 'aws lambda update-function-configuration' changes its variables."
+                    + "names the server; 'conclave with aws lambda update-function-configuration' changes its variables."
             } else if function.plan == nil {
                 hint = " 'conclave secret edit \(metadata.name)' changes the login."
             } else if detail.hasPrefix("DatabaseError: Network failed") {

@@ -1,4 +1,4 @@
-internal import AgentConfig
+internal import AWSClient
 internal import CommandLine
 internal import Crypto
 internal import SecretReader
@@ -46,7 +46,7 @@ struct RunAdvice: Encodable {
             project?.runArguments(allowingEnv: variables.contains(where: VariableName.isProtected))
             ?? (secret.map { ["--secret", $0] } ?? ["--prefix", prefix])
             + ["--names", "keep", "--connection-variables", "drop"]
-        let words = ["conclave", "run"] + Self.connectionOptions(in: arguments) + selection + ["--", "PROGRAM"]
+        let words = ["conclave", "run"] + ConnectionFlags(in: arguments).words + selection + ["--", "PROGRAM"]
         command = words.map(\.asShellWord).joined(separator: " ")
         withheld = variables.filter(VariableName.isProtected).map { variable in
             let assignment = "\(variable)=\(secret.map { $0 + "#" } ?? prefix)\(variable)"
@@ -80,15 +80,5 @@ struct RunAdvice: Encodable {
         }
         lines += withheld.map { "  \($0.variable): \($0.option ?? "no option accepts this name")" }
         return (lines + notes).map(\.asOneLine).joined(separator: "\n")
-    }
-
-    static func connectionOptions(in arguments: [String]) -> [String] {
-        let flags = (SettingNames.aws + ["config"]).map { "--" + $0 }
-        return arguments.indices.flatMap { index in
-            let argument = arguments[index]
-            if flags.contains(argument) { return arguments[index...].prefix(2) }
-            if argument == "--job-token" { return [argument] }
-            return flags.contains { argument.hasPrefix($0 + "=") } ? [argument] : []
-        }
     }
 }

@@ -24,7 +24,12 @@ struct StandbyCheckCommand: AsyncParsableCommand {
     @OptionGroup var options: AdminQueryOptions
 
     func run() async throws {
-        let answer = try await fetchAnswer()
+        // Exit status 1 means that the standby is not ready, so failures have others.
+        let transport: QueryTransport
+        do { transport = try options.connect() } catch let usageError as CommandFailure {
+            throw ValidationError(usageError.description)
+        }
+        let answer = try await fetchAnswer(transport)
         let reports = answer.reports.filter { $0.isUnused != true }
         if options.format == .json {
             FileHandles.print(JSONText.line(answer))
@@ -35,16 +40,12 @@ struct StandbyCheckCommand: AsyncParsableCommand {
             for (index, report) in reports.enumerated() {
                 FileHandles.print(coloured: "\(index == 0 ? "" : "\n")\(report.text)")
             }
+            transport.printNotes(after: reports.flatMap { $0.items + ($0.warnings ?? []) }.map(\.advice))
         }
         guard !reports.isEmpty, reports.allSatisfy(\.isReady) else { throw ExitCode(1) }
     }
 
-    /// Fails with other exit statuses than 1, which means that the standby is not ready.
-    private func fetchAnswer() async throws -> CheckStandby.Answer {
-        let transport: QueryTransport
-        do { transport = try options.connect() } catch let usageError as CommandFailure {
-            throw ValidationError(usageError.description)
-        }
+    private func fetchAnswer(_ transport: QueryTransport) async throws -> CheckStandby.Answer {
         do {
             var answer = try await transport.send(CheckStandby(region: region?.trimmed, refresh: true))
             let directory: String? = if case .adminSocket(let node) = transport { node.directory.path } else { nil }
