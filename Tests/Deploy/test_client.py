@@ -19,6 +19,7 @@ import pytest
 
 from image_files import run_in_image, unpack_image
 from machine import run
+from support.app_tokens import create_token
 from support.node import Node, executable, new_value
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can change the root directory")
@@ -196,6 +197,22 @@ def test_imports_renders_and_runs(root: Root) -> None:
     for options in ([], ["--restart"]):
         program = (CLIENT, "secret", "get", "db")
         assert VALUE in root.run("run", "--env", "A=db", "--keep-credentials", *options, "--", *program).stdout
+
+
+def test_needs_only_an_application_token(root: Root, node: Node) -> None:
+    token = create_token(node, "--read", "db")
+    shutil.rmtree(root.path / "etc")
+    unset = dict.fromkeys(("AWS_ENDPOINT_URL", "AWS_DEFAULT_REGION", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"))
+    assert root.get(**unset, CONCLAVE_APP_TOKEN=token) == VALUE
+    nested = root.run(
+        "run", "--env", "A=db", "--", CLIENT, "secret", "get", "db", check=False, **unset, CONCLAVE_APP_TOKEN=token
+    )
+    assert "no cluster to ask" in nested.stdout
+
+
+def test_starts_a_tool_on_its_connection(root: Root) -> None:
+    root.trust_node("/ca.pem")
+    assert root.run("with", "--ca-bundle", "/ca.pem", CLIENT, "secret", "get", "db").stdout.strip() == VALUE
 
 
 def test_help_errors_and_completion_use_the_installed_name(unpacked: Path, tmp_path: Path) -> None:

@@ -41,7 +41,13 @@ package struct CommandIntent: Encodable, Sendable {
             "read parameters", keywords: "parameter parameters ssm",
             [
                 "secret list": "List them with --prefix ssm:/PATH/.",
-                "secret get": "Print ssm:NAME. To write or delete a parameter, use 'aws ssm'.",
+                "secret get": "Print ssm:NAME. To write or delete a parameter, use 'conclave with aws ssm'.",
+            ]),
+        Self(
+            "start a program", keywords: "aws iam terraform tofu cosign",
+            [
+                "with": "For an AWS tool that must call the cluster.",
+                "run": "For an application that needs secrets in its environment.",
             ]),
         Self(
             "remove a value", keywords: "unset",
@@ -77,6 +83,7 @@ package struct CommandIntent: Encodable, Sendable {
                 "secret usage": "See who has read a secret.",
                 "secret rotate": "Replace its value.",
                 "access offboard": "End the access of a person who knows it.",
+                "access key revoke": "Deactivate a leaked application token or access key.",
             ]),
         Self(
             "retry a rotation", keywords: "retry",
@@ -93,9 +100,16 @@ package struct CommandIntent: Encodable, Sendable {
                 "sign-in grant": "Let people sign in to a role whose policies you manage yourself.",
             ]),
         Self(
+            "give an application a key", keywords: "token tokens api-key service-account",
+            [
+                "access key create": "Create its user, grant and key, and print one token.",
+                "access key list": "Show the existing keys, with their age and last use.",
+            ]),
+        Self(
             "remove access", keywords: "revoke block",
             [
                 "access revoke": "Remove one grant of rights to secrets.",
+                "access key revoke": "Deactivate one key or token of an application.",
                 "access end": "End one approved request early.",
                 "access offboard": "For a person who leaves: end sessions, grants and requests at once.",
                 "sign-in revoke": "Stop admitting people to a role.",

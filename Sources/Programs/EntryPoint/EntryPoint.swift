@@ -20,12 +20,14 @@ package enum EntryPoint {
         advising advise: (String) -> String? = { _ in nil },
         explainParseError: @Sendable (String) -> String? = { _ in nil }
     ) async {
-        let isRunCommand = RunCommand.saveInitialProcessState()
+        let startsProgram = RunCommand.saveInitialProcessState()
         // Harden the process before any key is read or any file is opened.
-        ProcessHardening.apply(keepsHardCoreLimit: isRunCommand)
+        ProcessHardening.apply(keepsHardCoreLimit: startsProgram)
         signal(SIGPIPE, SIG_IGN)
-        let arguments = rewrite(Array(Swift.CommandLine.arguments.dropFirst()))
+        var arguments = rewrite(Array(Swift.CommandLine.arguments.dropFirst()))
         do {
+            arguments = try ProgramArguments.separated(in: arguments)
+            try TokenArguments.check(arguments)
             var command = try await parse(arguments, under: root, check, explainParseError)
             try RepeatedOptions.check(arguments, of: type(of: command))
             try prepare(command)
@@ -44,7 +46,8 @@ package enum EntryPoint {
                 let text = namingProgram(root, in: HelpText.completing(message, of: root))
                 if !text.isEmpty { _ = FileHandles.write(text + "\n") }
             } else if !message.isEmpty {
-                FileHandles.printToStandardError(AccessDenial.rewording(message))
+                FileHandles.printToStandardError(
+                    ConnectionFlags(in: arguments).addingReminder(toError: AccessDenial.rewording(message)))
                 if let advice = advise(message) { FileHandles.printToStandardError(advice) }
             }
             if status.isSuccess, let suggestion = CommandSuggestion.message(forHelp: arguments, of: root) {

@@ -82,10 +82,10 @@ package struct RunCommand: AsyncParsableCommand {
     /// Records what the program must inherit unchanged. Call it before this process changes its signals, umask or
     /// limits.
     ///
-    /// - Returns: Whether this command is the one that will run.
+    /// - Returns: Whether the command that will run starts a user's program.
     package static func saveInitialProcessState() -> Bool {
         linux_remember_start()
-        return CommandLine.arguments.dropFirst().first == configuration.commandName
+        return [_commandName, WithCommand._commandName].contains(CommandLine.arguments.dropFirst().first)
     }
 
     package func run() async throws {

@@ -23,7 +23,8 @@ struct ConclaveClient: AsyncParsableCommand, Sendable {
             """,
         version: Release.version,
         subcommands: [
-            SecretGroup.self, RunCommand.self, RenderCommand.self, AgentCommands.self, LoginCommand.self,
+            SecretGroup.self, RunCommand.self, WithCommand.self, RenderCommand.self, AgentCommands.self,
+            LoginCommand.self,
             LogoutCommand.self, WhoamiCommand.self, AccessGroup.self, ImportCommands.self, CompletionCommand<Self>.self,
             ConnectionHelp.self,
         ])

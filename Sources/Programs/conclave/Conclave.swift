@@ -31,7 +31,7 @@ struct Conclave: AsyncParsableCommand, Sendable {
                 ImportCommands.self, LoginCommand.self, LogoutCommand.self, WhoamiCommand.self, OperatorGroup.self,
                 SecretGroup.self,
                 RenderCommand.self, RunCommand.self, CompletionCommand<Self>.self, DumpReferenceCommand.self,
-                SetupCommand.self,
+                SetupCommand.self, WithCommand.self,
             ] + capabilities.flatMap { $0.commands }
         ))
 

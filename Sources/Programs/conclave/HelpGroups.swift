@@ -4,7 +4,7 @@ internal import ArgumentParser
 enum HelpGroups {
     /// Each heading with the names of its commands, in the order shown.
     private static let groups: KeyValuePairs<String, [String]> = [
-        "Everyday": ["secret", "run", "import", "login", "logout", "whoami"],
+        "Everyday": ["secret", "run", "with", "import", "login", "logout", "whoami"],
         "Application": ["dev", "render", "agent"],
         "Access and audit": ["access", "apply", "sign-in", "audit"],
         "Rotation": ["rotation", "function"],

@@ -117,6 +117,9 @@ def test_several_commands_share_a_settings_file_and_can_be_nested(node, issuer, 
     settings = settings.replace("https://conclave.example.org:8443", node.endpoint)
     (runner.directory / "conclave-ci.yaml").write_text(re.sub(r"arn:aws\S+", repository.arn, settings))
     assert runner.run(command) == "using ***\n"
+    assert f"assumed-role/{repository.role}/" in runner.run(
+        "conclave with --job-token --config conclave-ci.yaml conclave whoami"
+    )
     nested = script.replace("./deploy.sh", command)
     assert "--keep-credentials" in refusal(runner.attempt(nested))
     assert runner.run(nested.replace("--mask", "--mask --keep-credentials", 1)) == "using ***\n"

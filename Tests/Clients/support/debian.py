@@ -10,7 +10,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from support.programs import programs_folder, skip
+from support.programs import programs_folder, skip, system_program
 
 
 def release_options(release: str, architecture: str | None = None) -> list[str]:
@@ -30,11 +30,11 @@ def release_options(release: str, architecture: str | None = None) -> list[str]:
     return options
 
 
-def unpack_packages(*packages: str, release: str | None = None) -> Path:
+def unpack_packages(*packages: str, release: str | None = None, name: str | None = None) -> Path:
     """Returns the directory that the packages are unpacked in. The first call downloads them; without apt, the test is
-    skipped. `release` defaults to the system's.
+    skipped. `release` defaults to the system's. `name` is the directory's, for a list of packages that is too long.
     """
-    root = programs_folder() / "+".join([*packages, release] if release else packages)
+    root = programs_folder() / (name or "+".join([*packages, release] if release else packages))
     # Lock, since tests run in several processes.
     with open(f"{root}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -79,3 +79,17 @@ def haproxy_command() -> list[str]:
     root = unpack_packages("haproxy", "liblua5.3-0", "libopentracing-c-wrapper0", "libopentracing1")
     libraries = ":".join(map(str, root.glob("usr/lib/*-linux-gnu")))
     return ["env", f"LD_LIBRARY_PATH={libraries}", str(root / "usr/sbin/haproxy"), "-db", "-n", "100"]
+
+
+def debian_aws_cli(folder: Path) -> Path:
+    """Returns a script `aws` in `folder` that runs Debian's AWS CLI. Debian 12's ignores the endpoint variables."""
+    libraries = """awscrt cffi-backend colorama cryptography dateutil distro docutils jmespath prompt-toolkit pyasn1 roman
+        ruamel.yaml ruamel.yaml.clib six urllib3 wcwidth"""
+    root = unpack_packages("awscli", *(f"python3-{name}" for name in libraries.split()), name="awscli-debian")
+    python = system_program("python3", "python3", ["/usr/bin"])
+    script = folder / "aws"
+    script.write_text(
+        f'#!/bin/sh\nPYTHONPATH={root}/usr/lib/python3/dist-packages exec {python} {root}/usr/bin/aws "$@"\n'
+    )
+    script.chmod(0o755)
+    return script

@@ -1,4 +1,6 @@
+internal import CSystemTrust
 package import CommandLine
+package import Crypto
 internal import Encodings
 internal import Glibc
 package import HTTPClient
@@ -14,11 +16,15 @@ package struct ClientSettings: Sendable {
     private var failuresByService: [AWSService: CommandFailure] = [:]
     private var warningsByService: [AWSService: String] = [:]
     private static let printedWarnings = Mutex<Set<String>>([])
-    /// `ca-bundle`: PEM file of the CAs to trust. Defaults to the system's.
+    /// `ca-bundle`: PEM file of the CAs to trust. Defaults to the system's and ``tokenCAs``. To connect, use
+    /// ``tls(unknownCAAdvice:)``.
     package var caFile: String?
+    /// The CAs of the application token. Empty without one, or if ``caFile`` replaces them.
+    package private(set) var tokenCAs: [Certificate] = []
     /// `region`: the signing region. There is no default.
     package var region: String
-    /// Set by `web-identity-token-file`, `profile`, `shared-credentials-file`, or the access key variables.
+    /// Set by `web-identity-token-file`, `profile`, `shared-credentials-file`, the application token, or the access key
+    /// variables.
     package var identity: ClientIdentity
     /// `role-arn`: a role that ``identity`` assumes. If nil, the identity's own credentials are used.
     package var roleARN: String?
@@ -31,6 +37,7 @@ package struct ClientSettings: Sendable {
 
     /// - Throws: ``CommandFailure`` for a missing or unusable setting.
     package init(_ source: ClientSettingsSource) throws(CommandFailure) {
+        let token = try source.appToken?.get()
         isIndependentOfAWS = source.isIndependentOfAWS
         endpoint = try source.mainEndpoints().nodes[0]
         for service in AWSService.allCases {
@@ -41,15 +48,30 @@ package struct ClientSettings: Sendable {
         }
         region = try source.require("region", "region", Self.parseRegion)
         caFile = try source.caFile()
+        if caFile == nil { tokenCAs = token?.cas ?? [] }
         identity = try ClientIdentity(source)
         roleARN = try source.roleSetting(for: identity)?.parse(Self.parseRoleARN)
         sessionName =
             try source.sessionNameSetting(for: identity)?.parse(Self.parseSessionName) ?? Self.defaultSessionName
-        rejectionAdvice = try RejectionAdvice(source)
+        rejectionAdvice = try RejectionAdvice(source, tls: tls())
         if roleARN == nil, case .webIdentity(let file) = identity {
             throw source.missingSettingError(
                 "role for the token in '\(file)'",
                 advice: "give --role-arn, or AWS_ROLE_ARN, or role-arn in the configuration file")
+        }
+    }
+
+    /// Creates settings that call every service at the cluster, whatever endpoints single services have.
+    package init(clusterOnly source: ClientSettingsSource) throws(CommandFailure) {
+        let cluster = try source.clusterEndpoints()
+        if let node = cluster.nodes.first(where: { AWSHost.isAWS($0.address.host) }) {
+            throw CommandFailure("\(node.url) (\(cluster.origin)) is AWS, not Conclave; \(Self.otherServerAdvice)")
+        }
+        try self.init(source)
+        for service in AWSService.allCases { endpointsByService[service] = cluster.nodes }
+        (failuresByService, warningsByService) = ([:], [:])
+        if source.isRoleOfUnusedTokenFile(for: identity) {
+            roleARN = try source.rawSetting("role-arn", in: .file)?.parse(Self.parseRoleARN)
         }
     }
 
@@ -60,6 +82,24 @@ package struct ClientSettings: Sendable {
         self.caFile = caFile
         self.identity = identity
         sessionName = Self.defaultSessionName
+    }
+
+    /// The CAs that verify the cluster.
+    ///
+    /// - Parameter unknownCAAdvice: Shown if a certificate is not trusted. An application token has its own advice.
+    package func tls(unknownCAAdvice: String = ClientTLS.clusterAdvice) -> ClientTLS {
+        guard !tokenCAs.isEmpty else { return ClientTLS(caPath: caFile, unknownCAAdvice: unknownCAAdvice) }
+        return ClientTLS(
+            caPEM: tokenCAs.map(\.pem).joined(), andSystemCAs: true,
+            unknownCAAdvice: "\(EnvironmentVariables.appToken) lacks its CA: create a new token with "
+                + "'conclave access key create', or give the CA with --ca-bundle")
+    }
+
+    /// The token's CAs and the system's in PEM, for a program that needs them as a file. Nil if ``tokenCAs`` is empty.
+    package func tokenCABundle() -> String? {
+        guard !tokenCAs.isEmpty else { return nil }
+        let systemFile = EnvironmentVariables.text("SSL_CERT_FILE") ?? String(cString: system_ca_file())
+        return tokenCAs.map(\.pem).joined() + ((try? TextFile.readPEM(systemFile)) ?? "")
     }
 
     package func hasEndpoint(of service: AWSService) -> Bool { failuresByService[service] == nil }

@@ -19,6 +19,9 @@ extension ClientSettingsSource {
     func resolveIdentity() throws(CommandFailure) -> ResolvedIdentity {
         if usesJobToken { return try selectedJobIdentity() }
         for layer in Layer.allCases {
+            if layer == .variable, let token = try appToken?.get() {
+                return ResolvedIdentity(identity: .appToken(token), origin: EnvironmentVariables.appToken)
+            }
             if layer == .variable, variable("AWS_ACCESS_KEY_ID") != nil {
                 return ResolvedIdentity(identity: .environmentVariables, origin: "AWS_ACCESS_KEY_ID")
             }
@@ -63,6 +66,14 @@ extension ClientSettingsSource {
         case .webIdentity where isProfileFromFlag && profile?["role_arn"] != nil: return explicitRole
         default: return rawSetting("role-arn")
         }
+    }
+
+    /// Whether the role is that of `AWS_WEB_IDENTITY_TOKEN_FILE`, as in a pod of EKS, while `--profile` has selected
+    /// other credentials.
+    func isRoleOfUnusedTokenFile(for identity: ClientIdentity) -> Bool {
+        if case .webIdentity = identity { return false }
+        return isProfileFromFlag && variable("AWS_WEB_IDENTITY_TOKEN_FILE") != nil
+            && roleSetting(for: identity)?.origin == "AWS_ROLE_ARN"
     }
 
     /// The name for sessions that have none of their own. A profile's name belongs to that profile's role alone.

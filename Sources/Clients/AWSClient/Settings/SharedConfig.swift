@@ -57,6 +57,13 @@ package struct SharedConfig: Sendable {
         SectionSettings(section, in: self).map { $0.nestedValues[name] ?? [:] }
     }
 
+    /// Returns the values that a setting has in any section, each with its continuation lines.
+    package func allValues(of name: String) -> [String] {
+        sections.flatMap(\.entries).filter { $0.name == name }.map { entry in
+            ([entry.value] + lines[entry.lines].dropFirst().filter(ConfigSection.hasContent)).joined(separator: "\n")
+        }
+    }
+
     /// Whether any section has this setting.
     package func has(_ name: String, value: String) -> Bool {
         sections.contains { $0.entries.contains { $0.name == name && $0.value == value } }

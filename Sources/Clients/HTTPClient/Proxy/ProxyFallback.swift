@@ -21,7 +21,7 @@ enum ProxyFallback {
     ) async throws(ClientFailure) -> HTTPSConnection {
         let target = endpoint.address
         var directError: (any Error)?
-        if preferDirectUntil.withLock({ $0[target].map { $0 > .now } ?? false }) {
+        if prefersDirect(target) {
             do { return try await connect(nil) } catch { directError = error }
             preferDirectUntil.withLock { $0[target] = nil }
         }
@@ -56,6 +56,11 @@ enum ProxyFallback {
             ClientFailure.certificateError(in: proxyError)
             ?? directError.flatMap { ClientFailure.certificateError(in: $0) }
         throw failure
+    }
+
+    /// Whether the proxy has recently failed for `target`.
+    static func prefersDirect(_ target: NodeAddress) -> Bool {
+        preferDirectUntil.withLock { $0[target].map { $0 > .now } ?? false }
     }
 
     /// - Returns: True if direct connections were not already preferred for `target`.

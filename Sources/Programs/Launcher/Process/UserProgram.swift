@@ -33,6 +33,8 @@ struct UserProgram: Sendable {
     /// The program and its arguments, which are the last arguments of this process's own command line.
     let commandLine: [String]
     let inheritedNames: Set<String>
+    /// Arguments that go between the program's name and the user's arguments.
+    var insertedArguments: [String] = []
 
     init(_ commandLine: [String], hiding hiddenNames: Set<String>) {
         var names: Set<String> = []
@@ -91,15 +93,19 @@ struct UserProgram: Sendable {
         _ variables: SecretVariables, _ body: (_ arguments: CStringArray, _ environment: CStringArray) -> CInt
     ) -> CInt {
         // Arguments need not be UTF-8, so their bytes are taken from `argv`.
-        let arguments = UnsafeBufferPointer(start: CommandLine.unsafeArgv, count: Int(CommandLine.argc)).suffix(
+        let given = UnsafeBufferPointer(start: CommandLine.unsafeArgv, count: Int(CommandLine.argc)).suffix(
             commandLine.count)
+        let inserted: [UnsafeMutablePointer<CChar>?] = insertedArguments.map { strdup($0) }
+        defer { for argument in inserted { free(argument) } }
+        var arguments = Array(given)
+        arguments.insert(contentsOf: inserted, at: 1)
         let entries = variables.values.sorted { $0.key < $1.key }.map { SecretBytes("\($0.key)=", $0.value, "\0") }
         // The bytes stay in place while `entries` lives, and the system only copies them.
         let pointers = entries.map {
             $0.withUnsafeBytes { UnsafeMutablePointer(mutating: $0.baseAddress?.assumingMemoryBound(to: CChar.self)) }
         }
         return withExtendedLifetime(entries) {
-            body(Array(arguments) + [nil], inheritedEntries(notOverriddenBy: variables) + pointers + [nil])
+            body(arguments + [nil], inheritedEntries(notOverriddenBy: variables) + pointers + [nil])
         }
     }
 }

@@ -1,0 +1,30 @@
+package import HTTPClient
+internal import Synchronization
+
+extension APIClient {
+    /// Returns a working node and credentials that it accepts, for a program that can neither fail over nor renew them.
+    ///
+    /// - Throws: Also if the server is not Conclave, since the settings may be left over from an emulator of AWS.
+    package func findNodeAndCredentials() async throws -> (node: APIEndpoint, credentials: AccessCredentials) {
+        let credentials = Mutex(
+            try await RetryPolicy.credentials.run { () async throws(ClientFailure) in try await fetchCredentials() })
+        let client = signing(
+            with: { credentials.withLock { $0 } }, onSessionReplaced: { new in credentials.withLock { $0 = new } })
+        _ = try await client.callerARN(as: String.self)
+        let node = currentEndpoint(for: "sts")
+        let context = try settings.tls().context()
+        let cas = try await [node].firstResponse(retrying: retryPolicy) { node async throws(ClientFailure) in
+            try await node.offeredCAs(context: context)
+        }
+        guard !cas.isEmpty else {
+            throw ClientFailure(
+                "\(node.url) is not a Conclave cluster of release 0.12.0 or later; \(ClientSettings.otherServerAdvice)")
+        }
+        return (node, credentials.withLock { $0 })
+    }
+}
+
+extension ClientSettings {
+    static let otherServerAdvice =
+        "run 'conclave login URL', and unset AWS's endpoint variables or give --profile \(ClientSettingsSource.fallbackProfileName)"
+}
