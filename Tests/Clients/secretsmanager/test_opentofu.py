@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import json
 import re
 from contextlib import ExitStack
@@ -12,7 +13,7 @@ import pytest
 from support.failover import FailoverSite
 from support.functions import zip_archive
 from support.grants import GrantedUser, new_folder
-from support.node import new_value
+from support.node import REPOSITORY, executable, new_name, new_value
 from support.parameters import all_pages, get, new_path, put, tags
 from support.programs import conda
 from support.regions import ARRIVES_SECONDS, AWAY
@@ -123,6 +124,51 @@ def test_data_sources_read_under_a_grant(node, opentofu, tmp_path):
     assert "GetResourcePolicy" in tofu("plan", status=1, folder=folder, reads_metadata="true")
     user.allow("secretsmanager:GetResourcePolicy", user.sm.describe_secret(SecretId=f"{folder}/db")["ARN"])
     tofu("plan", folder=folder, reads_metadata="true")
+
+
+@pytest.mark.about("launcher", "explain")
+def test_resources_are_managed_under_a_write_grant_with_the_guides_rights(node, opentofu, tmp_path):
+    folder = new_name("dev")
+    user = GrantedUser(node, f"{folder}/*", f"ssm:/{folder}/*", right="write")
+    policy = (REPOSITORY / "docs/use/clients.md").read_text().split("```json")[1].split("```")[0]
+    policy = json.loads(policy.replace("dev/", f"{folder}/"))
+
+    def allow(statements):
+        document = json.dumps(policy | {"Statement": statements})
+        user.iam.put_user_policy(UserName=user.name, PolicyName="tofu", PolicyDocument=document)
+
+    # Nothing listens there, so these leftovers would fail every call that they redirect.
+    leftovers = dict.fromkeys(["TF_AWS_STS_ENDPOINT", "AWS_ENDPOINT_URL_SSM"], "https://127.0.0.1:1")
+    run = terraform_for(node, "writing.tf", tmp_path, opentofu, **user.variables, **leftovers)
+    tofu = functools.partial(run, through=[str(executable()), "with"], folder=folder, tags="{}")
+    tofu("init")
+    *required, for_tags = policy["Statement"]
+    # The guide's way out of a first apply without the policy.
+    tofu("apply", "-auto-approve", status=1)
+    allow(required)
+    for resource in "aws_secretsmanager_secret.db", "aws_ssm_parameter.host":
+        tofu("untaint", resource)
+    assert "0 destroyed" in tofu("apply", "-auto-approve")
+    tofu("apply", "-auto-approve", value="second")
+    tofu("plan", "-detailed-exitcode", value="second")
+    assert user.sm.get_secret_value(SecretId=f"{folder}/db")["SecretString"] == "second"
+    assert get(user.ssm, f"/{folder}/host")["Value"] == "second"
+    for missing in required:
+        allow([statement for statement in required if statement != missing])
+        assert missing["Action"] in tofu("plan", status=1, value="second")
+
+    allow(required)
+    errors = tofu("apply", "-auto-approve", status=1, tags='{team="shop"}')
+    assert "TagResource" in errors and "AddTagsToResource" in errors
+    allow([*required, for_tags])
+    tofu("apply", "-auto-approve", tags='{team="shop"}')
+    tofu("apply", "-auto-approve", tags='{owner="ann"}')
+    assert tags(user.ssm, f"/{folder}/host") == {"owner": "ann"}
+    tofu("destroy", "-auto-approve", tags='{owner="ann"}')
+    assert "DeletedDate" in user.sm.describe_secret(SecretId=f"{folder}/db")
+    assert all_pages(user.ssm, "get_parameters_by_path", Path=f"/{folder}") == []
+    # Creating with tags needs no further right.
+    tofu("apply", "-auto-approve", folder=f"{folder}/tagged", tags='{team="shop"}')
 
 
 def test_each_unsupported_resource_gets_a_clear_error(node, opentofu, tmp_path):

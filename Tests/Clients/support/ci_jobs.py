@@ -89,13 +89,13 @@ class JobIssuer(Provider):
         return json_reply({"value": self.token(claims, query["audience"])})
 
     def prepare(self, text: str, claims: dict, node: Node, folder: Path, **pipeline: str) -> tuple[Terminal, str]:
-        """Returns the shell that a runner would give the job `deploy`, in a checkout, and the job's script.
+        """Returns the shell that a runner would give the file's only job, in a checkout, and the job's script.
 
         The variables in `pipeline` yield to a step's at GitHub. At GitLab they are the project's, which beat the job's.
         """
         document = yaml.safe_load(text)
         if "jobs" in document:
-            job = document["jobs"]["deploy"]
+            (job,) = document["jobs"].values()
             (step,) = [step for step in job["steps"] if "run" in step]
             script = step["run"]
             variables = pipeline | step.get("env", {}) | {"GITHUB_ACTIONS": "true", "SSL_CERT_FILE": str(self.ca_file)}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -30,7 +30,8 @@ def terraform_for(
 ) -> Callable[..., str]:
     """Returns a function, called as `terraform("apply", ..., round=1)`, that runs Terraform and returns its output.
 
-    The output contains no secret value. If `opentofu` is given, the OpenTofu in that folder runs instead.
+    `through` is a command that starts Terraform. The output contains no secret value.
+    If `opentofu` is given, the OpenTofu in that folder runs instead.
     """
     folder = opentofu or installation()
     settings = tmp_path / "terraformrc"
@@ -52,9 +53,9 @@ def terraform_for(
         "TF_CLI_ARGS": "-no-color",
     }
 
-    def run(*arguments: str, status: int = 0, **variables: Any) -> str:
+    def run(*arguments: str, status: int = 0, through: Sequence[str] = (), **variables: Any) -> str:
         done = subprocess.run(
-            [str(folder / "bin" / ("tofu" if opentofu else "terraform")), *arguments],
+            [*through, str(folder / "bin" / ("tofu" if opentofu else "terraform")), *arguments],
             cwd=tmp_path / "work",
             env={**environment, **{f"TF_VAR_{name}": str(value) for name, value in variables.items()}},
             stdin=subprocess.DEVNULL,
