@@ -55,6 +55,29 @@ def test_signing_key_shows_its_type_and_public_key_but_no_rotation(window, node,
 
 
 @LONG
+def test_each_offered_signing_key_is_created(window, node, name):
+    kms = node.client(service="kms")
+    console = window().load("keys").sign_in()
+    for spec in (
+        "ECC_NIST_P256",
+        "ECC_NIST_P384",
+        "ECC_NIST_P521",
+        "ECC_NIST_EDWARDS25519",
+        "RSA_2048",
+        "RSA_3072",
+        "RSA_4096",
+    ):
+        console.go("keys")
+        console.press("Create key")
+        console.enter("Alias", f"{name}-{spec}")
+        console.control("Purpose", "combobox").select_option(spec)
+        console.press("Create")
+        expect(console.control("Show public key")).to_be_visible(timeout=30_000)
+        key = kms.describe_key(KeyId=f"alias/{name}-{spec}")["KeyMetadata"]
+        assert (key["KeySpec"], key["KeyUsage"]) == (spec, "SIGN_VERIFY")
+
+
+@LONG
 def test_each_service_is_offered_only_its_own_managed_key(window, node, name):
     kms = node.client(service="kms")
     kms.create_alias(AliasName=f"alias/{name}", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
