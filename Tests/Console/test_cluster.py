@@ -24,8 +24,8 @@ def diagram(console):
 @LONG
 def test_suggested_commands_work_on_a_node(console, node):
     def run():
-        words = console.active_area.locator("pre").inner_text().replace("/var/lib/conclave", str(node.data)).split()
-        assert conclave(*words[1:]).returncode == 0
+        words = console.active_area.locator("pre").inner_text().removeprefix("sudo conclave ").split()
+        assert conclave(*words, "--data-dir", node.data).returncode == 0
         return words
 
     console.load("cluster").sign_in().assert_text("3 of 3 answer", "1 more node may be lost", "GiB", "days left")
@@ -81,7 +81,7 @@ def test_nothing_is_green_unless_it_is_known_to_be_good(window, tmp_path, reques
     expect(console.row(AWAY)).to_contain_text("Does not answer")
     expect(console.row("spare")).to_contain_text("Fails on node 1")
     console.press("Copy the command for seal-failing, seal spare of node 1")
-    assert console.clipboard() == "conclave operator seal check --data-dir /var/lib/conclave"
+    assert console.clipboard() == "sudo conclave operator seal check"
     expect(console.page.locator("main img")).to_have_count(0)
 
     expect(console.page.locator("main .good")).to_have_text("Saved and tested")

@@ -13,7 +13,7 @@ from playwright.sync_api import expect
 
 from support.identities import document
 from support.marks import LONG
-from support.node import ACCOUNT, new_value
+from support.node import ACCOUNT, executable, new_value
 
 pytestmark = pytest.mark.about("secrets")
 
@@ -38,7 +38,7 @@ def run_sample(language, code, node, folder):
     program = {"Python": [sys.executable], "CLI": ["sh", "-e"]}[language]
     environment = {
         **node.client_environment(),
-        "PATH": f"{Path(sys.executable).parent}:/bin",
+        "PATH": f"{Path(executable()).parent}:{Path(sys.executable).parent}:/bin",
         "AWS_EC2_METADATA_DISABLED": "true",
     }
     subprocess.run([*program, "-c", code], cwd=folder, env=environment, check=True, capture_output=True)

@@ -127,7 +127,7 @@ def test_each_finding_leads_to_its_fix(console):
     console.press("Show 2 more secret-expired")
     expect(console.control("Renew the secret", "link")).to_have_count(5)
     console.press("Close", "Copy the command for backup-unscheduled, cluster")
-    assert console.clipboard() == "conclave operator snapshot schedule --every 6h --data-dir /var/lib/conclave"
+    assert console.clipboard() == "sudo conclave operator snapshot schedule --every 6h"
     expect(finding(console, "backup-unscheduled")).to_contain_text("Set snapshot-directory")
 
 

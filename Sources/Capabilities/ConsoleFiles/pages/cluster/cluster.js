@@ -138,7 +138,7 @@ function nodesCard(cluster) {
 function regionsCard(regions, dialled) {
   function remark({ region }) {
     const row = dialled.regions?.find((each) => each.region === region);
-    if (row?.needs_rejoin) return `This region serves old values until an operator runs: conclave region rejoin ${region}`;
+    if (row?.needs_rejoin) return `This region serves old values until an operator runs: sudo conclave region rejoin ${region}`;
     if (row?.state === "dials") return "It calls this region, which has no address to check it at.";
     return row?.problem ? `It ${row.problem}` : dialled.unknown;
   }

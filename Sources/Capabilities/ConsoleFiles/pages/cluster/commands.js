@@ -8,8 +8,10 @@ import { field, select } from "../ui/forms.js";
 import { count } from "../ui/layout.js";
 import { answers } from "./links.js";
 
-const onNode = (words) => copyable(`conclave ${words} --data-dir /var/lib/conclave`, "the command");
-const WHERE = "The console only shows this command. Run it on the machine of a node, with that node's data directory:";
+/** The console cannot tell how a node is installed, so it writes commands for the package. */
+export const WITHOUT_PACKAGE = "Without the Debian package, omit sudo and add --data-dir with the node's directory.";
+const onNode = (words) => [copyable(`sudo conclave ${words}`, "the command"), h("small", WITHOUT_PACKAGE)];
+const WHERE = "The console only shows this command. Run it on the machine of a node:";
 
 /** Renders a row of buttons. `entries` maps each label to the function that opens its dialog. */
 const guides = (entries) =>

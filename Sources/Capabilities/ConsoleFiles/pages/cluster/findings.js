@@ -2,10 +2,12 @@
 
 import { parseARN } from "../api/arn.js";
 import { ownAccount } from "../api/session.js";
+import { terminalNote } from "../secrets/usage.js";
 import { button, copyable, tell } from "../ui/actions.js";
 import { breakable, h } from "../ui/dom.js";
 import { ago, badge, link } from "../ui/layout.js";
 import { guarded } from "../ui/rights.js";
+import { WITHOUT_PACKAGE } from "./commands.js";
 import { total } from "./status.js";
 
 const SHOWN_OF_A_CODE = 3;
@@ -14,6 +16,8 @@ const SEVERITIES = { critical: ["Critical", "bad"], warning: ["Warning", "warn"]
  * Splits advice into a sentence and a command. Advice is a sentence, a command, or a sentence followed by a command.
  */
 const ADVICE = /^(?:(.*?:) )??((?:conclave|aws|df|chronyc|systemctl) .*)$/s;
+/** A command for a node, without its placeholder for the data directory. */
+const NODE_COMMAND = /(?<![^ '(])(conclave (?:(?![ '(]conclave ).)*?) --data-dir (?:ITS_)?DIRECTORY\b/g;
 /** Maps a finding code to the link text, the action that the fix needs, and the tab of the subject's page. */
 const FIXES = {
   "rotation-lockout": ["Fix the rotation", "conclave:DescribeRotation", "rotation"],
@@ -63,12 +67,18 @@ function fix(finding) {
   const [, sentence, command] = finding.advice.match(ADVICE) ?? [undefined, finding.advice];
   if (page) return [!command && sentence && h("p.quiet", sentence), h("p.fix.if-allowed", page)];
   if (!command) return h("p.quiet", sentence);
-  const filled = command.replace(/\b(ITS_)?DIRECTORY\b/g, "/var/lib/conclave").replaceAll("-url ENDPOINT", `-url '${location.origin}'`);
+  // Only nodes of release 0.12.0 and older write ENDPOINT.
+  const filled = command
+    .replace(NODE_COMMAND, "sudo $1")
+    .replace(/\b(ITS_)?DIRECTORY\b/g, "/var/lib/conclave")
+    .replaceAll("-url ENDPOINT", `-url '${location.origin}'`);
+  const profile = command.includes("ITS_PROFILE") && "Replace ITS_PROFILE with your profile for that region.";
   const where = command.includes("ITS_DIRECTORY") ? "that node" : command.includes("--data-dir") && "any node";
   return [
     sentence && h("p.quiet", sentence),
     copyable(filled, `the command for ${finding.code}, ${finding.subject}`),
-    where && h("small", `Run it on ${where}, with its data directory.`),
+    where && h("small", `Run it on ${where}. ${WITHOUT_PACKAGE}`),
+    (profile || (!where && command.startsWith("conclave "))) && h("small", profile || terminalNote()),
   ];
 }
 

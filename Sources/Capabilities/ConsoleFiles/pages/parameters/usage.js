@@ -1,20 +1,18 @@
 // Code snippets that read this parameter. They follow docs/use/parameters.md and never contain a value.
 
 import { session } from "../api/session.js";
-import { shellWord, variableOf } from "../secrets/usage.js";
+import { shellWord, terminalNote, variableOf, withNote } from "../secrets/usage.js";
 import { copyable, switcher } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { card } from "../ui/layout.js";
-
-const where = () => `--endpoint-url ${shellWord(location.origin)} --region ${shellWord(session.region)}`;
 
 /** Derives an environment variable name, such as DB_HOST for /prod/db/host. */
 const variable = (path) => variableOf(path.split("/").slice(-2).join(" "), "VALUE");
 
 const WAYS = {
-  "conclave run": (path) => [`conclave run ${where()}`, `--env ${shellWord(`${variable(path)}=ssm:${path}`)}`, "-- ./app"].join(" \\\n  "),
+  "conclave run": (path) => `conclave run --env ${shellWord(`${variable(path)}=ssm:${path}`)} -- ./app`,
   "AWS CLI": (path) =>
-    [`aws ssm get-parameter ${where()}`, `--name ${shellWord(path)} --with-decryption`, "--query Parameter.Value --output text"].join(" \\\n  "),
+    ["conclave with aws ssm get-parameter", `--name ${shellWord(path)} --with-decryption`, "--query Parameter.Value --output text"].join(" \\\n  "),
   Python: (path) =>
     [
       "import boto3\n",
@@ -26,8 +24,9 @@ const WAYS = {
 
 /** `path` must be a valid name with its leading slash, so that it needs no escaping in Python. */
 export function usageCard(path) {
-  const place = h("div");
-  const ways = switcher("Way to use it", Object.keys(WAYS), "conclave run", (way) => fill(place, copyable(WAYS[way](path), "the code")));
-  const trust = h("small", "If the cluster has its own CA, put the path of ca.pem in ", h("code", "AWS_CA_BUNDLE"), ".");
-  return card("Use this parameter", [], ways, place, trust);
+  const place = h(".stack");
+  const trust = () => ["If the cluster has its own CA, put the path of ca.pem in ", h("code", "AWS_CA_BUNDLE"), "."];
+  const note = (way) => h("small", way === "Python" ? [trust(), withNote("python3 app.py")] : terminalNote());
+  const ways = switcher("Way to use it", Object.keys(WAYS), "conclave run", (way) => fill(place, copyable(WAYS[way](path), "the code"), note(way)));
+  return card("Use this parameter", [], ways, place);
 }

@@ -2,7 +2,7 @@
 
 import { missingRight } from "../api/rights.js";
 import { offerSection } from "../requests/names.js";
-import { button, optionsToggle } from "../ui/actions.js";
+import { button, copyable, optionsToggle } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { asFolder, folderCrumbs, openByName, secretCount } from "../ui/folders.js";
 import { checkbox, checkField, field, input, select } from "../ui/forms.js";
@@ -144,6 +144,6 @@ function firstSteps() {
     h("h2", "No secrets yet"),
     quiet("A secret is a value under a name, such as a database login. Applications ask for it by that name, so you can change it without them."),
     h("p", link("Store your first secret", "new"), " here, or from a terminal:"),
-    h("pre", `aws --endpoint-url ${location.origin} secretsmanager \\\n  create-secret --name my/first --secret-string file://secret.txt`),
+    copyable("conclave secret set my/first --file secret.txt", "the command"),
   );
 }

@@ -4,7 +4,7 @@ import { session } from "../api/session.js";
 import { copyable, switcher } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { quiet } from "../ui/layout.js";
-import { shellWord } from "./usage.js";
+import { shellWord, terminalNote, withNote } from "./usage.js";
 
 const VALUE_FILE = "secret.txt";
 const words = (name, joiner) => name.replace(/([a-z])([A-Z])/g, `$1${joiner}$2`).toLowerCase();
@@ -14,18 +14,21 @@ const LANGUAGES = {
   Python: (...plan) => python(calls(...plan)),
   Terraform: terraform,
 };
+/** The command that runs each language's code, unless the code is itself a command. */
+const PROGRAMS = { Python: "python3 app.py", Terraform: "terraform apply" };
 
 /**
  * Creates the sample viewer. `read` returns the CreateSecret members and the resource policy, or throws if the form is
  * incomplete. The returned `update` regenerates the sample.
  */
 export function samples(read) {
-  const place = h("div");
+  const place = h(".stack");
   let language;
 
   function update() {
     try {
-      fill(place, copyable(LANGUAGES[language](...read()), "the code"));
+      const note = h("small", PROGRAMS[language] ? withNote(PROGRAMS[language]) : terminalNote());
+      fill(place, copyable(LANGUAGES[language](...read()), "the code"), note);
     } catch (error) {
       fill(place, quiet(error.message));
     }
@@ -52,8 +55,7 @@ function command([operation, members]) {
     return `--${words(name, "-")}=${shellWord(typeof value === "string" ? value : JSON.stringify(value))}`;
   });
   if (operation === "CreateSecret") options.push(`--secret-string=file://${VALUE_FILE}`);
-  const where = `--endpoint-url=${shellWord(location.origin)} --region=${session.region}`;
-  return [`aws secretsmanager ${words(operation, "-")}`, where, ...options].join(" \\\n  ");
+  return [`conclave with aws secretsmanager ${words(operation, "-")}`, ...options].join(" \\\n  ");
 }
 
 function python(requests) {

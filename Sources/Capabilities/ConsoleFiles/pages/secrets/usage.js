@@ -8,10 +8,15 @@ import { field, select } from "../ui/forms.js";
 import { asked, card } from "../ui/layout.js";
 
 const PARTS = { whole: "The whole value", all: "All keys of its JSON" };
+const SDK_NOTE = "The SDK finds its credentials as usual.";
 /** Characters that a terminal or editor may interpret even inside quotes. */
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/u;
 
 export const shellWord = (text) => (/^[\w/+.@:-][\w/+=.@:-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
+/** Says where a `conclave` command runs. It has no --endpoint-url, which would switch off the profile of `conclave login`. */
+export const terminalNote = () => [" Run it where ", h("code", "conclave whoami"), " shows this cluster."];
+/** Says how to start code that has no credentials of its own, since an SDK would otherwise take those for AWS. */
+export const withNote = (program) => [" To try it with your own sign-in, run ", h("code", `conclave with ${program}`), "."];
 /** For printable text, a JSON string is also a valid Python and YAML string. */
 const literal = JSON.stringify;
 
@@ -38,10 +43,9 @@ function run(use) {
   const { id, key, isAll } = use;
   const assignment = `${variable(use)}=${id}${key ? `#${key}` : ""}`;
   const option = isAll ? `--secret${id.startsWith("-") ? "=" : " "}${shellWord(id)}` : `--env ${shellWord(assignment)}`;
-  const lines = [`conclave run --endpoint-url ${shellWord(location.origin)} --region ${shellWord(session.region)}`, option, "-- ./app"];
   const what = isAll ? "a variable for each key, in upper case" : "the value in this variable";
   const note = [`The program starts with ${what}. Add `, h("code", "--restart"), " to restart it when the secret changes."];
-  return { code: lines.join(" \\\n  "), note, trust: "AWS_CA_BUNDLE" };
+  return { code: `conclave run ${option} -- ./app`, note: [note, terminalNote()] };
 }
 
 function python({ id, key, isAll, isBinary }) {
@@ -53,7 +57,7 @@ function python({ id, key, isAll, isBinary }) {
     `answer = client.get_secret_value(SecretId=${literal(id)})`,
     `secret = ${isJSON ? `json.loads(${text})` : text}${key ? `[${literal(key)}]` : ""}`,
   ];
-  return { code: lines.join("\n"), note: "The SDK finds its credentials as usual.", trust: "AWS_CA_BUNDLE", isSDK: true };
+  return { code: lines.join("\n"), note: [SDK_NOTE, withNote("python3 app.py")], trust: "AWS_CA_BUNDLE", isSDK: true };
 }
 
 function javaScript({ id, key, isAll, isBinary }) {
@@ -64,7 +68,7 @@ function javaScript({ id, key, isAll, isBinary }) {
     `const answer = await client.getSecretValue({ SecretId: ${literal(id)} });`,
     `const secret = ${isAll || key ? `JSON.parse(${text})` : text}${key ? `[${literal(key)}]` : ""};`,
   ];
-  return { code: lines.join("\n"), note: "The SDK finds its credentials as usual.", trust: "NODE_EXTRA_CA_CERTS", isSDK: true };
+  return { code: lines.join("\n"), note: [SDK_NOTE, withNote("node app.mjs")], trust: "NODE_EXTRA_CA_CERTS", isSDK: true };
 }
 
 function externalSecret(use) {
