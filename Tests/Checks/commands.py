@@ -1,5 +1,5 @@
-"""Checks the `conclave` commands and flags in all pages, and in the program's own help, against what the executable
-accepts.
+"""Checks the `conclave` commands and flags in all pages, in the program's own help, and in the strings of its Swift and
+JavaScript, against what the executable accepts. Also forbids a bare `aws` command, which would call the real AWS.
 
 usage: commands.py EXECUTABLE     Tests/Clients/manual/test_readme.py runs this
 """
@@ -10,23 +10,51 @@ import json
 import re
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
+from literals import literals
 from pages import script_flags
 from printed import ROOT, code, commands, flags, pages
 
 Command = dict[str, Any]
 
 # Flags of other programs that a page mentions without their command.
-FOREIGN = {"--force-overwrite-replica-secret", "--log-raw", "--no-rotate-immediately", "--events", "--whole-coverage"}
+FOREIGN = {
+    "--force-overwrite-replica-secret",
+    "--log-raw",
+    "--no-rotate-immediately",
+    "--events",
+    "--whole-coverage",
+    "--signature-digest-algorithm",
+}
 # The default subcommand of each command, which the help dump omits.
 DEFAULTS = {"agent": "run", "pods": "show"}
 # The words after which `conclave` is the program: `sudo -u conclave conclave`, `kubectl exec POD -- conclave`.
 LAUNCHERS = {"conclave", "--"}
 # ArgumentParser accepts these without listing them.
 BUILT_IN = {"--generate-completion-script", "--experimental-dump-help"}
+
+# The AWS CLI's commands that are meant for AWS itself, for an S3 store, or for the CLI's own files.
+AWS_OWN = {"s3", "s3api", "configure", "login", "logout"}
+# The files that may run `aws` without `conclave with`, if the command has `--endpoint-url`.
+PLAIN_AWS = {
+    "README.md": "shows that AWS's clients work unchanged",
+    "docs/use/clients.md": "sets up AWS's clients",
+    "docs/run/upgrade.md": "calls clusters from before 0.12.0, which `conclave with` refuses",
+    "Sources/Programs/Dev/DevCommand.swift": "sets up AWS's clients",
+    "Deploy/compose/README.md": "serves macOS and Windows, which have no conclave",
+    "Deploy/kubernetes/README.md": "serves macOS and Windows, which have no conclave",
+    "Deploy/helm/conclave/templates/NOTES.txt": "serves macOS and Windows, which have no conclave",
+}
+# `aws` and the rest of its command. "aws or ssm" names the reserved prefixes of parameters.
+AWS_COMMAND = re.compile(r"(?<![\w./-])(?<!import )aws (?!or ssm)(?P<rest>(?:[a-zA-Z$-].*?)?)(?=$|[|;&]|\baws )")
+WITH_PREFIX = re.compile(r"conclave(?:-client)? with (?:--[\w-]*(?:[ =](?!aws |--)\S+)? |[A-Z_]+ |\[[^]]*\] )*$")
+# A command that Swift assembles from a list of words.
+AWS_WORD_LIST = re.compile(r'\["aws"[^]]*\] \+')
+# A command in a message ends with its quotes, its clause or its line.
+MESSAGE_COMMAND = re.compile(r"(?<=['`“])(conclave [^'`”]*)|(?<![^\s(])(conclave [a-z].*?)(?=[.,:;]\s|\.?$)")
 
 
 def subcommands(command: Command) -> dict[str, Command]:
@@ -47,9 +75,21 @@ def accepted_flags(command: Command) -> set[str]:
     return own | BUILT_IN | (accepted_flags(default) if default else set())
 
 
+def words_before_program(command: Command, words: list[str]) -> list[str]:
+    """Returns the options of `conclave with` and their values. The remaining words belong to its program."""
+    arguments = command.get("arguments", [])
+    switches = {f"--{name['name']}" for one in arguments if one.get("kind") == "flag" for name in one["names"]}
+    count = 0
+    while count < len(words) and words[count].startswith("--"):
+        count += 1 if words[count] in switches or "=" in words[count] else 2
+    return words[:count]
+
+
 def mistakes(command: Command, path: str, words: list[str]) -> Iterator[str]:
     """Yields the errors in `words`, which follow the command `path`. A word like `on|off` names two subcommands."""
     children = subcommands(command)
+    if path == "conclave with":
+        words = words_before_program(command, words)
     if children and words and re.fullmatch(r"[a-z][a-z|-]*", words[0]):
         for name in words[0].split("|"):
             if name in children:
@@ -104,16 +144,57 @@ def help_mistakes(program: Command, command: Command) -> Iterator[str]:
                 yield from line_mistakes(program, example)
 
 
+def message_mistakes(program: Command, line: str) -> Iterator[str]:
+    """Yields the errors in one line of a string.
+
+    Prose says "conclave cannot ...", so an unquoted command needs a known first word or a flag. A line with a flag may
+    also be a command whose program's name is added elsewhere.
+    """
+    for quoted, unquoted in MESSAGE_COMMAND.findall(line) or ([(line, "")] if " --" in line else []):
+        if quoted or " --" in unquoted or unquoted.split()[1] in subcommands(program):
+            yield from line_mistakes(program, quoted or unquoted)
+
+
+def bare_aws_commands(file: str, lines: Iterable[str]) -> Iterator[str]:
+    for line in lines:
+        for command in AWS_COMMAND.finditer(line):
+            words = re.findall(r"[\w$-]+", command["rest"])
+            if WITH_PREFIX.search(line, endpos=command.start()) or AWS_OWN.intersection(words[:1]):
+                continue
+            shown = " ".join(["aws", *words[:2]])
+            if file not in PLAIN_AWS:
+                yield f"'{shown}' would call AWS; name a conclave command, or write 'conclave with {shown}'"
+            elif "--endpoint-url" not in words:
+                yield f"'{shown}' needs --endpoint-url, or an older AWS CLI calls AWS"
+
+
+def source_mistakes(program: Command, file: str, source: str) -> Iterator[str]:
+    strings = literals(source, Path(file).suffix)
+    lines = [line.lstrip() for text in strings for line in re.sub(r"\\\n\s*", "", text).splitlines()]
+    for line in lines:
+        yield from message_mistakes(program, line)
+    yield from bare_aws_commands(file, lines)
+    if AWS_WORD_LIST.search(source):
+        yield "a list of words that begins with 'aws' would call AWS; use AWSCommand"
+
+
+def file_mistakes(root: Path, program: Command, known: set[str]) -> Iterator[tuple[str, Iterable[str]]]:
+    """Yields the path and the errors of each page, chart's notes and source file."""
+    for page in (*pages(root), *root.glob("Deploy/helm/*/templates/NOTES.txt")):
+        file, text = str(page.relative_to(root)), page.read_text()
+        yield file, [*page_mistakes(program, text, known), *bare_aws_commands(file, code(text))]
+    for source in sorted((*root.glob("Sources/**/*.swift"), *root.glob("Sources/**/*.js"))):
+        file = str(source.relative_to(root))
+        yield file, source_mistakes(program, file, source.read_text())
+
+
 def problems(root: Path, program: Command) -> Iterator[str]:
     known = FOREIGN.union(*(accepted_flags(command) for _, command in descendants(program, "conclave")))
     for script in (*root.glob("Cluster/*"), *root.glob("Tests/*"), *root.glob("Benchmarks/*"), *root.glob("Deploy/*")):
         if script.is_file() and not script.suffix:
             known |= script_flags(root, str(script.relative_to(root)))
-    for page in pages(root):
-        yield from (
-            f"{page.relative_to(root)}: {problem}"
-            for problem in dict.fromkeys(page_mistakes(program, page.read_text(), known))
-        )
+    for file, found in file_mistakes(root, program, known):
+        yield from (f"{file}: {problem}" for problem in dict.fromkeys(found))
     for path, command in descendants(program, "conclave"):
         yield from (f"{path} --help: {problem}" for problem in help_mistakes(program, command))
 

@@ -62,14 +62,12 @@ class Laptop:
 
     def new_user(self, name: str, rights: str) -> tuple[str, str]:
         """Creates a user with a grant, and returns its access key."""
-        options = f"--endpoint-url $AWS_ENDPOINT_URL --user-name {name}"
-        self.run(f"aws iam create-user {options}; conclave access grant --user {name} {rights}")
-        return access_key_in(self.run(f"aws iam create-access-key {options}"))
+        return access_key_in(self.run(f"conclave access key create {name} {rights}"))
 
 
 def access_key_in(output: str) -> tuple[str, str]:
-    key = json.loads(output)["AccessKey"]
-    return key["AccessKeyId"], key["SecretAccessKey"]
+    """Returns the key in the token that `access key create` has printed."""
+    return re.search(r"^conclave-app-v1\.(\w+)\.([^.]+)\.", output, flags=re.M).groups()
 
 
 class Shop:

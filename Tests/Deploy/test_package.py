@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import re
 import shutil
-import sys
 from pathlib import Path
 from typing import Callable
 
@@ -50,12 +49,12 @@ def test_manual_leads_to_a_first_secret_and_purge_keeps_data_unless_confirmed(
         for name in names:
             script = script.replace(f"{name}=...", f"{name}=$PASTED_{name}")
         sudo = f'sudo() {{ chroot {machine.root} "$@"; }}'
-        environment = {"PATH": f"{Path(sys.executable).parent}:{ENVIRONMENT['PATH']}", **pasted}
+        environment = {"PATH": f"{Path(executable()).parent}:{ENVIRONMENT['PATH']}", **pasted}
         with machine.network():
             return run("bash", "-ec", f"{sudo}\n{script}", cwd=machine.root.parent, env=environment).stdout
 
     assert "something to hide" in run_client(client)
-    reading = "\n".join(line for line in client.splitlines() if "create-secret" not in line)
+    reading = "\n".join(line for line in client.splitlines() if "secret set" not in line)
 
     # NotifyAccess=all accounts for 0.2 of the exposure.
     assert float(re.search(r"([\d.]+) OK", output_of(machine, "systemd-analyze", "security", "conclave"))[1]) < 1.7

@@ -80,7 +80,7 @@ def test_the_manual_leads_to_a_service_that_rotates(
     home = machine.root / "root"
     (home / "conclave-ca.pem").write_bytes((machine.root / "var/lib/conclave/tls/ca.pem").read_bytes())
     environment = {
-        "PATH": f"{Path(sys.executable).parent}:{ENVIRONMENT['PATH']}",
+        "PATH": f"{Path(executable()).parent}:{Path(sys.executable).parent}:{ENVIRONMENT['PATH']}",
         "AWS_ENDPOINT_URL": "https://127.0.0.1:8443",
         "AWS_DEFAULT_REGION": REGION,
         "AWS_CA_BUNDLE": str(home / "conclave-ca.pem"),

@@ -13,6 +13,7 @@ import pytest
 
 from installation import START_SECONDS, blocks, output_of
 from machine import ENVIRONMENT, Machine, run
+from support.node import executable
 from support.release import previous_executable
 from support.waiting import wait_for
 
@@ -97,33 +98,28 @@ def test_application_of_the_agents_page_starts_after_its_files_exist(machine: Ma
     cluster = initialize(machine)
     machine.run("systemctl", "start", "conclave")
     environment = {
-        "PATH": f"{Path(sys.executable).parent}:{ENVIRONMENT['PATH']}",
+        "PATH": f"{Path(executable()).parent}:{Path(sys.executable).parent}:{ENVIRONMENT['PATH']}",
         "AWS_ENDPOINT_URL": ENDPOINT,
         "AWS_DEFAULT_REGION": cluster["region"],
         "AWS_CA_BUNDLE": str(machine.root / CA_FILE),
         **{f"AWS_{name.upper()}": cluster[name] for name in ("access_key_id", "secret_access_key")},
     }
     session = boto3.Session(cluster["access_key_id"], cluster["secret_access_key"], region_name=cluster["region"])
-    iam, secrets = (
-        session.client(service, endpoint_url=ENDPOINT, verify=environment["AWS_CA_BUNDLE"])
-        for service in ("iam", "secretsmanager")
-    )
+    secrets = session.client("secretsmanager", endpoint_url=ENDPOINT, verify=environment["AWS_CA_BUNDLE"])
 
     def local(text: str) -> str:
         text = text.replace("node-1.example.org", "127.0.0.1").replace("node-2.example.org", "localhost")
         return text.replace("123456789012", cluster["account"]).replace("eu-central-1", cluster["region"])
 
     with machine.network():
-        iam.create_user(UserName="app")
-        key = iam.create_access_key(UserName="app")["AccessKey"]
-        run("sh", "-ec", local(blocks("Give an application credentials", AGENT)[0]), env=environment)
+        output = run("sh", "-ec", local(blocks("Give an application credentials", AGENT)[0]), env=environment).stdout
+    (token,) = [line for line in output.splitlines() if line.startswith("conclave-app-v1.")]
     agent_unit, application_unit = blocks("On a virtual machine", AGENT)
     application = (
         "grep -c pl41n /run/app-agent/password /run/app-agent/app.yaml ${AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE}"
     )
     machine.run("useradd", "--system", "app")
-    machine.append("/etc/conclave/ca.pem", (machine.root / CA_FILE).read_text())
-    machine.append("/etc/app/agent.keys", credentials(key["AccessKeyId"], key["SecretAccessKey"]))
+    machine.append("/etc/app/agent.env", f"CONCLAVE_APP_TOKEN={token}\n")
     machine.append("/etc/app/agent.yaml", local(blocks("Settings", AGENT)[0]))
     machine.append("/etc/app/app.yaml.template", "password: {{secret:prod/shop/db#password|yaml}}\n")
     machine.append("/etc/systemd/system/app-agent.service", agent_unit)

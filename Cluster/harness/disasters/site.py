@@ -29,7 +29,7 @@ from ..disk import PlainDisk
 from ..group import NodeGroup
 from ..network import Addresses, LoopbackNetwork
 from ..node import HEALTH_SECONDS, Node
-from ..program import Program
+from ..program import Program, executable
 from ..sessions import new_client
 from ..system import plain_environment, run, wait_for
 from .ledger.records import LOGIN, Changes, Recovery, State
@@ -380,6 +380,9 @@ class Site(NodeGroup[SiteNode]):
         """
         name, *arguments = map(str, command)
         program = {"conclave": [str(self.program.path)], "aws": [sys.executable, "-m", "awscli"]}[name]
+        if arguments[:1] == ["with"]:
+            # An upgraded region may advise this for one whose release lacks the command.
+            program = [executable()]
         if is_peer:
             program = [*self._shared.network.prefix(self.node.slot), *program]
         environment = plain_environment() if "--data-dir" in arguments else self.node.client_environment()

@@ -3,9 +3,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
-import sys
-from pathlib import Path
 from typing import Any, Callable
 
 import boto3
@@ -13,6 +10,7 @@ import pytest
 
 from support.explain import READ, explain, run_explain
 from support.keys import allow_statement, make_key
+from support.manual import Terminal, blocks
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave, refusal
@@ -143,7 +141,13 @@ def test_value_under_the_default_key_is_not_shared_across_accounts(node, sm, sec
     ("principal", "action", "resource", "more", "sentence"),
     [
         ("nobody", READ, "db", [], "'nobody' is not a principal: give the ARN of a user"),
-        (f"arn:aws:iam::{ACCOUNT}:user/nobody", READ, "db", [], "has no user 'nobody'; 'aws iam list-users' shows"),
+        (
+            f"arn:aws:iam::{ACCOUNT}:user/nobody",
+            READ,
+            "db",
+            [],
+            "has no user 'nobody'; 'conclave with aws iam list-users'",
+        ),
         (f"arn:aws:iam::{ACCOUNT}:root", "read", "db", [], "there is no action 'read': write it as policies do"),
         (
             f"arn:aws:iam::{ACCOUNT}:root",
@@ -189,32 +193,9 @@ def test_invalid_arguments_get_a_helpful_error(node, principal, action, resource
 
 @LONG
 def test_documented_commands_let_an_application_read_one_secret(node, tmp_path):
-    """Runs the five commands from docs/use/access.md as written."""
-    text = (Path(__file__).parents[3] / "docs/use/access.md").read_text()
-    section = text.split("## One application, one secret")[1].split("## ")[0]
-    commands = [line.strip() for line in section.replace("\\\n", " ").splitlines() if line.startswith("    ")]
-    assert len(commands) == 5
-    environment = {
-        **node.client_environment(),
-        "HOME": str(tmp_path),
-        "PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin",
-    }
-
-    def shell(command: str) -> dict:
-        done = subprocess.run(
-            ["bash", "-c", command],
-            env=environment,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=60,
-        )
-        assert done.returncode == 0, f"{command}\n{done.stderr}"
-        return json.loads(done.stdout or "{}")
-
-    *setup, read = commands
-    key = [shell(command) for command in setup][-1]["AccessKey"]
-    read = read.replace("AKIA...", key["AccessKeyId"]).replace(
-        "SECRET_ACCESS_KEY=...", f"SECRET_ACCESS_KEY={key['SecretAccessKey']}"
-    )
-    assert shell(read)["SecretString"] == "s3cret"
+    set_up, read = blocks("docs/use/access.md", "One application, one secret")
+    variables = {name: text for name, text in node.client_environment().items() if name.startswith("AWS_")}
+    administrator = Terminal(tmp_path / "administrator", **variables)
+    (token,) = [line for line in administrator.run(set_up).splitlines() if line.startswith("conclave-app-v1.")]
+    application = Terminal(tmp_path / "application")
+    assert application.run(read.replace("conclave-app-v1...", token)).strip() == "s3cret"

@@ -270,10 +270,10 @@ def test_recovery_from_an_attack_with_a_stolen_access_key(make_cluster: Callable
     deactivate, replace_root_key, new_key, search, rotate = blocks(PAGE, "An access key is stolen")
     client.run(deactivate, USER="shop", KEY_ID=stolen["AccessKeyId"])
     assert read_token(thief) == "UnrecognizedClientException"
-    new = json.loads(client.run(new_key, USER="shop"))["AccessKey"]
+    _, key_id, secret, _ = client.run(new_key, USER="shop").split(".")
     assert "shop/token" in node.run(search, USER="shop")
     client.run(rotate, SECRET_NAME="shop/token")
-    application = client_for(node, key=(new["AccessKeyId"], new["SecretAccessKey"]))
+    application = client_for(node, key=(key_id, secret))
     wait_for(lambda: read_token(application) != leaked, 60, "the rotation", every=0.1)
 
     printed = node.run(replace_root_key, ACCOUNT=account, KEY_ID=cluster.site.root_key[0])
