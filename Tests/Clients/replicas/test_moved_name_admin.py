@@ -30,6 +30,7 @@ from support.standby_access import create_user, policy
 from support.standby_rotation import resume
 from support.stopped_rotation import url_of
 from support.switch_over import add_rule
+from support.transcripts import checks_transcripts, steps
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("replicas", "audit", "rotation"), LONG]
@@ -78,6 +79,7 @@ def set_cluster_account(node: Node) -> None:
     assert done.returncode == 0, done.stderr
 
 
+@checks_transcripts("docs/reference/failover.md#status-and-the-audit-trail")
 def test_status_names_the_region_that_answers(pair: Regions) -> None:
     def report(node: Node) -> dict:
         return json.loads(run_as(node, pair.users["admin"], "status", "--format", "json").stdout)
@@ -85,7 +87,8 @@ def test_status_names_the_region_that_answers(pair: Regions) -> None:
     restricted = report(pair.moved)
     assert (restricted["answering_region"], restricted["failover_region"]) == (AWAY, HOME)
     assert "cluster" not in restricted
-    assert run_as(pair.moved, pair.users["admin"], "status").stdout.startswith(ANSWERS)
+    (step,) = steps("docs/reference/failover.md#status-and-the-audit-trail")
+    step.assert_matches(run_as(pair.moved, pair.users["admin"], *step.command.split()[1:]).stdout)
     assert "answering_region" not in report(pair.away)
 
     set_cluster_account(pair.away)

@@ -6,9 +6,7 @@
 from __future__ import annotations
 
 import json
-import os
 import re
-import signal
 
 import pytest
 
@@ -101,7 +99,7 @@ def test_a_primary_with_silent_nodes_and_no_quorum_is_not_replaced(scene):
         "the standby to know every node",
     )
     for node in (scene.home, others[0]):
-        os.kill(node.pid, signal.SIGSTOP)
+        node.pause()
     promote(scene.regions)
     done = region(scene.away, *scene.replace_home(), "--yes")
     assert done.returncode == 1 and "still answers" in done.stderr, done.stdout

@@ -28,13 +28,11 @@ pytestmark = pytest.mark.about("replicas", "kernel")
 # Each request that declares `AdminImpact.intended`, and the run that sends it. These runs may stop the application.
 INTENDED = {
     "AllowProviderRequest": "operator provider allow",
-    "AllowProviderRequest": "operator provider allow",
     "CloseClusterRequest": "operator close",
     "DisableRootKeyRequest": "operator account root-key --disable",
     "DisableSignInRequest": "sign-in disable",
     # Only a pod's hook sends this, by a command that takes no --data-dir.
     "DrainConnectionsRequest": None,
-    "EnableSignInRequest": "sign-in enable",
     "EnableSignInRequest": "sign-in enable",
     "EndApprovedAccessRequest": "access offboard",
     "EndSessionsByNameRequest": "sign-in end",
@@ -47,7 +45,6 @@ INTENDED = {
     "RotateAuthorityRequest": "operator rotate-authority --finish",
     "RotateExposedSecretRequest": "access offboard --rotate",
     "RotateKeysAndEndSessionsRequest": "operator rotate-keys --end-sessions",
-    "ScheduleSnapshotsRequest": "operator snapshot schedule --every",
     "ScheduleSnapshotsRequest": "operator snapshot schedule",
     "SetAccountDisabledRequest": "operator account disable",
     "SetProviderKeysRequest": "access provider-keys <file>",
