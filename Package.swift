@@ -170,7 +170,7 @@ let package = Package(
         folder("Sources/Clients", [
             module("HTTPClient", on: ["CommandLine", "Keyring", "TLS", nioHTTP1, nioPosix], small),
             module("AgentConfig", on: ["CommandLine"], small),
-            module("AWSClient", on: ["Access", "AgentConfig", "HTTPClient", "Processes"], small),
+            module("AWSClient", on: ["Access", "AgentConfig", "CSystemTrust", "HTTPClient", "Processes"], small),
             module("Webhooks", on: ["HTTPClient", "Processes"], small),
             module("S3", on: ["AWSClient"], small),
             module("AccessRequestClient", on: ["AWSClient"], small),

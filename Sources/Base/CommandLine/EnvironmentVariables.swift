@@ -14,6 +14,8 @@ package enum EnvironmentVariables {
     package static let kubernetes = "CONCLAVE_KUBERNETES"
     /// Holds a CI job's OpenID Connect token.
     package static let idToken = "CONCLAVE_ID_TOKEN"
+    /// Holds an application's access key, and the address, region and CAs of its cluster.
+    package static let appToken = "CONCLAVE_APP_TOKEN"
     /// Selects an AWS profile for Conclave's commands alone.
     package static let profile = "CONCLAVE_PROFILE"
     /// Tells a nested `conclave run` which environment of which project file the outer one has set.
@@ -24,7 +26,7 @@ package enum EnvironmentVariables {
     /// Tests/.
     private static let nonSettingNames: Set<String> = [
         joinToken, secretAccessKey, kubernetes, "CONCLAVE_ACCESS_KEY_ID", "CONCLAVE_ACCOUNT", "CONCLAVE_BINARY",
-        idToken, profile, runEnvironment, noFallbackProfile, "CONCLAVE_CHECK",
+        idToken, appToken, profile, runEnvironment, noFallbackProfile, "CONCLAVE_CHECK",
         "CONCLAVE_ENDPOINTS", "CONCLAVE_EXPLORE", "CONCLAVE_LONG", "CONCLAVE_NODES", "CONCLAVE_PRODUCTS_ONLY",
         "CONCLAVE_PROMTOOL", "CONCLAVE_QUICK_BUILD",
         "CONCLAVE_REGION", "CONCLAVE_SECOND_ENDPOINT", "CONCLAVE_STATE_DIR", "CONCLAVE_TERRAFORM", "CONCLAVE_VENV",

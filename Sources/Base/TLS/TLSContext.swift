@@ -114,16 +114,18 @@ package final class TLSContext: @unchecked Sendable {
     /// A client of an API listener, or of somebody else's server: TLS 1.2 and 1.3; the server must prove the name asked for.
     ///
     /// - Parameters:
-    ///   - authoritiesPEM: The only certificates to trust; `nil` for those of the system. Each is a trust anchor, self-signed or not
+    ///   - authoritiesPEM: The certificates to trust; `nil` for those of the system. Each is a trust anchor, self-signed or not
     ///     (RFC 5280 section 6.1).
+    ///   - andSystemCAs: Trusts the system's certificates in addition to `authoritiesPEM`.
     ///   - credential: Shown to a server that asks for a certificate.
     /// - Throws: ``TLSError`` with `configuration`.
-    package static func apiClient(trusting authoritiesPEM: String?, credential: Credential? = nil) throws(TLSError) -> TLSContext {
+    package static func apiClient(
+        trusting authoritiesPEM: String?, andSystemCAs: Bool = false, credential: Credential? = nil
+    ) throws(TLSError) -> TLSContext {
         let context = try TLSContext(minimumVersion: TLS1_2_VERSION, applicationProtocol: httpProtocol, isProtocolRequired: false)
         if let credential { try context.use(credential) }
-        if let authoritiesPEM {
-            try context.trust(authoritiesPEM)
-        } else {
+        if let authoritiesPEM { try context.trust(authoritiesPEM) }
+        if authoritiesPEM == nil || andSystemCAs {
             try context.check(SSL_CTX_set_default_verify_paths(context.pointer))
         }
         try context.check(X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context.pointer), UInt(X509_V_FLAG_PARTIAL_CHAIN)))

@@ -47,8 +47,7 @@ package struct APIClient: Sendable {
     ) {
         self.settings = settings
         self.retryPolicy = retryPolicy
-        failover = Failover(
-            tls: ClientTLS(caPath: settings.caFile, unknownCAAdvice: unknownCAAdvice), followsDNS: followsDNS)
+        failover = Failover(tls: settings.tls(unknownCAAdvice: unknownCAAdvice), followsDNS: followsDNS)
     }
 
     /// The node that gets the next call of the service.

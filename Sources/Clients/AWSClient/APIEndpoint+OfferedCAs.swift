@@ -9,6 +9,11 @@ extension APIEndpoint {
     /// Downloads a cluster's own CAs, without credentials. Returns none from a node before release 0.12.0, or from a
     /// server that is no cluster.
     package func offeredCAs(context: TLSContext) async throws(ClientFailure) -> [Certificate] {
+        try await offeredCABundle(context: context).flatMap { try? Certificate.bundle(pem: $0) } ?? []
+    }
+
+    /// Like ``offeredCAs(context:)``, but returns the PEM text with its comments.
+    package func offeredCABundle(context: TLSContext) async throws(ClientFailure) -> String? {
         let connection = try await HTTPSConnection.open(
             self, dialing: address.host, context: context, responseTimeout: .seconds(20), responseByteCountMax: 65_536)
         defer { Task { await connection.close() } }
@@ -16,6 +21,6 @@ extension APIEndpoint {
         guard response.status < 500, !response.isThrottled else {
             throw ClientFailure(unavailable: self, refusal: "status \(response.status)")
         }
-        return SecretsAnswer(response).json?["certificates"]?.text.flatMap { try? Certificate.bundle(pem: $0) } ?? []
+        return SecretsAnswer(response).json?["certificates"]?.text
     }
 }

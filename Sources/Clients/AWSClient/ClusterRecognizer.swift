@@ -24,7 +24,7 @@ package struct ClusterRecognizer: Sendable {
 
     package init(_ settings: ClientSettings) {
         nodes = settings.endpoints(for: AWSService.secretsManager.rawValue)
-        tls = ClientTLS(caPath: settings.caFile)
+        tls = settings.tls()
     }
 
     /// Whether the URL has the host and port of a node that the settings list.

@@ -1,4 +1,4 @@
-internal import CommandLine
+package import CommandLine
 internal import Crypto
 internal import FoundationEssentials
 internal import Glibc
@@ -14,6 +14,8 @@ package struct ClientTLS: Sendable {
     package var caPath: String?
     /// CA certificates that are in no file yet. They replace ``caPath``.
     private var caPEM: String?
+    /// Whether the system's CAs are trusted in addition to ``caPEM``.
+    private var addsSystemCAs = false
     /// The files of a client certificate.
     package var clientCertificate: (certificate: String, key: String)?
     /// The advice to show if the server's certificate was not issued by a trusted CA.
@@ -24,9 +26,10 @@ package struct ClientTLS: Sendable {
         self.unknownCAAdvice = unknownCAAdvice
     }
 
-    package init(caPEM: String) {
-        self.init()
+    package init(caPEM: String, andSystemCAs: Bool = false, unknownCAAdvice: String = ClientTLS.clusterAdvice) {
+        self.init(unknownCAAdvice: unknownCAAdvice)
         self.caPEM = caPEM
+        addsSystemCAs = andSystemCAs
     }
 
     /// Replaces ``clusterAdvice`` if no cluster's CA has issued the server's certificate. Other advice stays.
@@ -51,7 +54,8 @@ package struct ClientTLS: Sendable {
                     certificatePEM: try TextFile.readPEM($0.certificate),
                     privateKeyPEM: try PrivateFile.readText($0.key))
             }
-            return try TLSContext.apiClient(trusting: caCertificates, credential: credential)
+            return try TLSContext.apiClient(
+                trusting: caCertificates, andSystemCAs: addsSystemCAs, credential: credential)
         } catch let error as TLSError {
             // Either the CAs or the client certificate may be at fault. Retry without the certificate to find out
             // which.
@@ -67,7 +71,7 @@ package struct ClientTLS: Sendable {
 
     /// Reads a PEM file, or all files below a directory regardless of their names, as Vault's CLI does for
     /// `VAULT_CAPATH`.
-    private static func certificates(at path: String) throws(CommandFailure) -> String {
+    package static func certificates(at path: String) throws(CommandFailure) -> String {
         // With "/." appended, only a directory or a link to one is found.
         guard access(path + "/.", F_OK) == 0 else { return try TextFile.readPEM(path) }
         let names = (try? FileManager.default.subpathsOfDirectory(atPath: path + "/.")) ?? []

@@ -1,6 +1,7 @@
 internal import AWSClient
 internal import AgentConfig
 internal import CommandLine
+internal import Crypto
 internal import Glibc
 internal import HTTPClient
 internal import Logging
@@ -39,7 +40,8 @@ struct AgentConfiguration: Sendable {
         guard path != nil || !agentSettings.templatePaths.isEmpty else { return self }
         let source = ClientSettingsSource(
             flags: flags, variable: EnvironmentVariables.text,
-            file: try path.map { try AgentConfigFile(path: $0) } ?? file)
+            file: try path.map { try AgentConfigFile(path: $0) } ?? file,
+            appToken: ClientSettingsSource.appTokenVariable)
         var newConfiguration = try AgentConfiguration(source, files: fileFlags, previousFiles: agentSettings.files)
         let needsRestart =
             newConfiguration.agentSettings.listener != agentSettings.listener
@@ -90,12 +92,19 @@ struct AgentConfiguration: Sendable {
         }
     }
 
+    /// Where the agent puts an application token's CAs, since an SDK needs them as a file. Nil if there is no need.
+    var exportedCAFile: OutputFile? {
+        guard let listener = agentSettings.listener, !settings.tokenCAs.isEmpty else { return nil }
+        return OutputFile(path: listener.tokenFile + ".ca.pem", mode: 0o444, owner: nil)
+    }
+
     /// Inspects the file system on every access.
     var conflicts: FileConflicts { FileConflicts(writtenFiles: writtenFiles, read: readFiles) }
 
     private var writtenFiles: [(file: OutputFile, use: String)] {
         var files: [(file: OutputFile, use: String)] = agentSettings.files.map { ($0.file, $0.usageDescription) }
         if let listener = agentSettings.listener { files.append((listener.token, "the token file")) }
+        if let exportedCAFile { files.append((exportedCAFile, "the CA file for the application")) }
         return files
     }
 
@@ -119,7 +128,7 @@ extension ClientSettings {
         case .login(let profile):
             files.append((profile.configFile, "AWS's configuration file"))
             if let cache = profile.cache { files.append((cache.path, "the cache of the session")) }
-        case .environmentVariables, .external, .job, .role: break
+        case .environmentVariables, .appToken, .external, .job, .role: break
         }
         return files
     }

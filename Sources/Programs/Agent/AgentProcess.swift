@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import CommandLine
+internal import Crypto
 internal import HTTPClient
 internal import Logging
 internal import Processes
@@ -31,11 +32,17 @@ struct AgentProcess {
         let servedCredentials = ServedCredentials()
         var server: CredentialsServer?
         if let listener = initialConfiguration.agentSettings.listener {
+            let settings = initialConfiguration.settings
+            let caFile = initialConfiguration.exportedCAFile
+            if let caFile, let bundle = settings.tokenCABundle() {
+                try caFile.write(SecretBytes(utf8: bundle), at: try caFile.locate())
+            }
             let startedServer = try await CredentialsServer.start(listener, served: servedCredentials, logger: logger)
             server = startedServer
             FileHandles.print(
                 ApplicationExports(
-                    settings: initialConfiguration.settings, url: startedServer.url, tokenFile: listener.tokenFile
+                    settings: settings, url: startedServer.url, tokenFile: listener.tokenFile,
+                    caFile: caFile?.path ?? settings.caFile
                 ).text)
             logger.notice(
                 "giving out credentials",
@@ -91,6 +98,7 @@ struct ApplicationExports {
     let settings: ClientSettings
     let url: String
     let tokenFile: String
+    let caFile: String?
 
     var text: String {
         var variables = [
@@ -98,7 +106,7 @@ struct ApplicationExports {
             ("AWS_ENDPOINT_URL", settings.endpoint.url), ("AWS_REGION", settings.region),
             ("AWS_DEFAULT_REGION", settings.region),
         ]
-        if let file = settings.caFile { variables.append(("AWS_CA_BUNDLE", file)) }
+        if let caFile { variables.append(("AWS_CA_BUNDLE", caFile)) }
         return variables.map { "export \($0)=\($1.shellQuoted)\n" }.joined()
     }
 }

@@ -1,21 +1,28 @@
 internal import CommandLine
+internal import Crypto
 internal import Glibc
 internal import HTTPClient
 internal import Processes
 
 /// An operator's command, run by /bin/sh.
 ///
-/// It gets the agent's environment without the agent's own access key, writes all output to standard error, and
-/// inherits no other open files. It inherits the umask 077, so any copy that it makes of a secret is private.
+/// It gets the agent's environment without the agent's own access key or token, writes all output to standard error,
+/// and inherits no other open files. It inherits the umask 077, so any copy that it makes of a secret is private.
 struct ShellCommand: Sendable {
     private static let hiddenVariables = [
-        "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", SystemdNotifier.socketVariable,
+        "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", EnvironmentVariables.appToken,
+        SystemdNotifier.socketVariable,
     ]
 
     let text: String
 
     func start() throws(ClientFailure) -> Running {
-        let environment = EnvironmentVariables.entries { !Self.hiddenVariables.contains($0) }
+        var environment = EnvironmentVariables.entries { !Self.hiddenVariables.contains($0) }
+        // Without the token, a nested conclave would act as the person who has signed in on this machine.
+        let blocksFallback = EnvironmentVariables.secret(EnvironmentVariables.appToken) != nil
+        let entry = blocksFallback ? strdup("\(EnvironmentVariables.noFallbackProfile)=1") : nil
+        defer { free(entry) }
+        if let entry { environment.insert(entry, at: 0) }
         do throws(CommandFailure) {
             // Standard output is reserved for the agent's own output.
             return Running(command: try RunningCommand(text, environment: environment + [nil], output: STDERR_FILENO))

@@ -44,7 +44,7 @@ package struct CommandIntent: Encodable, Sendable {
                 "secret get": "Print ssm:NAME. To write or delete a parameter, use 'conclave with aws ssm'.",
             ]),
         Self(
-            "start a program", keywords: "aws iam terraform tofu cosign",
+            "start a program", keywords: "iam terraform tofu cosign aws",
             [
                 "with": "For an AWS tool that must call the cluster.",
                 "run": "For an application that needs secrets in its environment.",

@@ -13,6 +13,9 @@ package struct ConnectionHelp: ParsableCommand {
             from your AWS profile and from AWS's variables, such as AWS_PROFILE, AWS_ENDPOINT_URL, AWS_REGION and AWS_CA_BUNDLE. \
             An option overrides both. The command 'whoami' shows which settings apply, and where each comes from.
 
+            Without --profile or --job-token, CONCLAVE_APP_TOKEN supplies an application's key, endpoints, region and \
+            CAs, and AWS's variables and profiles are ignored. 'conclave access key create' prints such a token.
+
             Without --profile, CONCLAVE_PROFILE selects a profile for conclave alone. If nothing names an endpoint, the \
             profile 'conclave' applies, which 'conclave login URL' writes. Both ignore AWS's variables for credentials, \
             region, endpoints and CA.

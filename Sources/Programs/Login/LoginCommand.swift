@@ -116,7 +116,10 @@ package struct LoginCommand: AsyncParsableCommand {
                 ? JSONText.line(["profile": profile.name, "session": session, "endpoint_url": endpoint.url])
                 : LineWrapping.wrap("The profile \(profile.name) is signed in as \(callerARN(ofSession: session)).\n")
                     + (isSelected ? "" : "To use it: \(selection)\n"))
-        if isSelected, source.variable("AWS_ACCESS_KEY_ID") != nil {
+        if ClientSettingsSource.appTokenVariable != nil {
+            FileHandles.printToStandardError(
+                "\(EnvironmentVariables.appToken) is set, and takes precedence over this sign-in; unset it")
+        } else if isSelected, source.variable("AWS_ACCESS_KEY_ID") != nil {
             FileHandles.printToStandardError(
                 "AWS_ACCESS_KEY_ID is set, and takes precedence over AWS_PROFILE; unset it, or \(selection)")
         }

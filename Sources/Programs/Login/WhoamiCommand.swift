@@ -1,9 +1,11 @@
 internal import AWSClient
 package import ArgumentParser
 internal import CommandLine
+internal import Crypto
 internal import Encodings
 internal import HTTPClient
 internal import NIOCore
+internal import TLS
 
 /// `conclave whoami`: shows the identity and the cluster that other commands would use, and why.
 package struct WhoamiCommand: AsyncParsableCommand {
@@ -53,9 +55,28 @@ package struct WhoamiCommand: AsyncParsableCommand {
         let arn = try await client.callerARN(as: String.self)
         report.arn = arn
         report.account = ARN(arn)?.account
+        if !settings.tokenCAs.isEmpty { await Self.warnOfMissingCAs(client) }
         guard ARN(arn)?.resourcePath[0] == "assumed-role" else { return }
         do { report.access = try await OwnAccessReport(asking: client) } catch {
             FileHandles.printToStandardError("Warning: cannot show your teams and grants: \(error)")
+        }
+    }
+
+    /// Warns if the cluster has a CA that the application token lacks: its next one, or a standby's.
+    private static func warnOfMissingCAs(_ client: APIClient) async {
+        let name = EnvironmentVariables.appToken
+        let knownKeys = Set(client.settings.tokenCAs.map(\.publicKeySHA256))
+        do {
+            let offered = try await client.currentEndpoint(for: "sts").offeredCAs(
+                context: client.settings.tls().context())
+            let missing = offered.filter { !knownKeys.contains($0.publicKeySHA256) }
+            guard !missing.isEmpty else { return }
+            let names = Set(missing.map { "'\(($0.commonName ?? $0.sha256.hex).asOneLine)'" }).sorted()
+            FileHandles.printToStandardError(
+                "Warning: \(name) lacks the cluster's CA \(names.joined(separator: " and ")), so it may stop working at "
+                    + "a CA rotation or a failover. Create a new token with 'conclave access key create'.")
+        } catch {
+            FileHandles.printToStandardError("Warning: cannot compare the CAs of \(name) with the cluster's: \(error)")
         }
     }
 

@@ -114,7 +114,7 @@ extension ClientIdentity {
         switch root {
         case .webIdentity(let file), .profile(_, let file), .configProfile(_, let file): [file]
         case .login(let profile): [profile.cacheDirectory]
-        case .environmentVariables, .external, .job, .role: []
+        case .environmentVariables, .appToken, .external, .job, .role: []
         }
     }
 }

@@ -16,6 +16,7 @@ from urllib.parse import parse_qs
 import pytest
 from botocore.exceptions import ClientError
 
+from support.app_tokens import create_token
 from support.audit import AUDITED
 from support.ci_jobs import CLAIMS, JobIssuer
 from support.example import example_application
@@ -23,7 +24,7 @@ from support.grants import access
 from support.laptop import Laptop
 from support.manual import Terminal
 from support.marks import LONG
-from support.metrics import metrics
+from support.metrics import refused_requests
 from support.node import Node, new_name
 from support.operator import conclave
 from support.s3 import ROLE, Moto, S3Proxy
@@ -105,12 +106,6 @@ def shop(node, tmp_path_factory):
         yield shop
 
 
-def refused_requests(node):
-    """Counts failed requests by operation and outcome. A foreign key, a foreign token and a call of S3 all fail."""
-    counts = metrics(node).items()
-    return {name: n for name, n in counts if name.startswith("conclave_requests_total") and n and '"ok"' not in name}
-
-
 class Deployment:
     """The shop's .env file, imported into a new folder, and a new bucket."""
 
@@ -165,6 +160,12 @@ class Deployment:
         assert "warning" not in self.shop.output.lower()
         assert refused_requests(self.shop.node) == refused
 
+        # `run` may ask the store whether it is the cluster, without credentials.
+        exchanges = [
+            (request, reply)
+            for request, reply in exchanges
+            if request.target != "/v1/sign-in/ca" or "authorization" in request.headers
+        ]
         key_id, token = KEY_ID, self.variables.get("AWS_SESSION_TOKEN")
         if "token" in self.settings.files:
             request, reply = exchanges.pop(0)
@@ -178,7 +179,7 @@ class Deployment:
         variables = (terminal.directory / "variables").read_text()
         own = {name: value for name, value in terminal.environment.items() if name.startswith("AWS_")}
         assert dict(re.findall(r"^(AWS_\w+)=(.*)", variables, re.M)) == own | self.settings.stored
-        assert "ID_TOKEN" not in variables
+        assert "ID_TOKEN" not in variables and "APP_TOKEN" not in variables
 
 
 @pytest.mark.parametrize("settings", ["empty-home", "default-profile", "named-profile", "configure-aws-credentials"])
@@ -194,6 +195,16 @@ def test_a_developer_needs_only_login_and_run(node, provider, shop, s3, tmp_path
     deployment.check(terminal, "conclave run -- ./deploy.sh")
     # The store's explicit endpoint would conceal a profile that sends the SDK to Conclave.
     assert terminal.attempt("conclave run -- aws configure get endpoint_url").returncode == 1
+
+
+@pytest.mark.parametrize("settings", SETTINGS)
+def test_an_application_needs_only_its_token(node, shop, s3, tmp_path, settings):
+    deployment = Deployment(shop, s3, SETTINGS[settings])
+    token = create_token(node, "--read", f"{deployment.folder}*")
+    deployment.install(tmp_path)
+    terminal = Terminal(tmp_path, **deployment.variables, CONCLAVE_APP_TOKEN=token)
+    del terminal.environment["AWS_ENDPOINT_URL"]
+    deployment.check(terminal, "conclave run -- ./deploy.sh")
 
 
 @pytest.mark.parametrize("settings", SETTINGS)

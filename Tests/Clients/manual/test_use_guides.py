@@ -98,11 +98,15 @@ def test_secrets(own_node, terminal):
 def test_access(own_node, provider, terminal):
     enable(own_node, provider)
     store(own_node, {"prod/payments/KEY": new_value()})
-    grant, listing, *questions = steps("docs/use/access.md")
+    grant, listing, create, keys, revoke, *questions = steps("docs/use/access.md")
     check(terminal, grant)
     check(terminal, listing)
     terminal.run(grant.command.replace(" grant ", " revoke "))
     terminal.run(blocks("docs/use/access.md", "One application, one secret")[0])
+    create = create.rewritten(lambda text: text.replace("https://secrets.example.org", own_node.endpoint))
+    token = check(terminal, create.varying("AKIA").with_extra_lines()).splitlines()[0]
+    check(terminal, keys)
+    check(terminal, revoke.rewritten(lambda text: re.sub(r"AKIA\w+", token.split(".")[1], text)))
     for step in questions:
         check(terminal, step.varying(ARN_SUFFIX))
 
@@ -148,14 +152,12 @@ def test_agent(own_node, terminal):
     check(terminal, once.rewritten(lambda text: text.replace("/run/app-agent", str(terminal.directory))))
     assert (terminal.directory / "password").read_text() == "s3cret"
 
-    key = user_key(own_node, "app")
-    terminal.run(blocks("docs/use/agent.md", "Give an application credentials")[0].replace("123456789012", ACCOUNT))
-    config = f"[profile user]\nendpoint_url={own_node.endpoint}\nregion={own_node.region}\nca_bundle={own_node.ca_file}"
-    write_profile(terminal, "user", config, key["AccessKeyId"], key["SecretAccessKey"])
+    set_up = blocks("docs/use/agent.md", "Give an application credentials")[0].replace("123456789012", ACCOUNT)
+    terminal.environment["CONCLAVE_APP_TOKEN"] = terminal.run(set_up).splitlines()[0]
     terminal.environment["XDG_RUNTIME_DIR"] = str(terminal.directory)
     serve = serve.rewritten(
         lambda text: text.replace("/run/user/1000", str(terminal.directory)).replace(
-            "--profile user", "--profile user --listen 127.0.0.1:0"
+            "role/app", "role/app --listen 127.0.0.1:0"
         )
     )
     with running(terminal, serve) as log:
@@ -167,7 +169,8 @@ def test_agent(own_node, terminal):
 def test_clients_and_profiles(own_node, terminal):
     key = user_key(own_node, "app")
     terminal.environment |= {"AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
-    check(terminal, *steps("docs/use/clients.md"))
+    for step in steps("docs/use/clients.md"):
+        check(terminal, step)
 
     def local(text: str) -> str:
         text = text.replace("https://node-1.example.org:8443", own_node.endpoint)
@@ -191,10 +194,12 @@ def test_import(terminal):
 @checks_transcripts("docs/use/expiry.md")
 def test_expiry(own_node, terminal):
     store(own_node, {"prod/shop/API_KEY": new_value()})
-    (tag,) = blocks("docs/use/expiry.md", "Set the date with a tag")
-    terminal.run(tag.replace("2027-01-15", f"{datetime.now(timezone.utc) + timedelta(days=5):%F}"))
-    (status,) = steps("docs/use/expiry.md")
+    status, expires = steps("docs/use/expiry.md")
+    soon = f"{datetime.now(timezone.utc) + timedelta(days=5):%F}"
+    check(terminal, expires.rewritten(lambda text: text.replace("2027-01-15", soon)))
     check(terminal, status.varying(ARN_SUFFIX), status=1, retry_seconds=60)
+    terminal.run(blocks("docs/use/expiry.md", "Set the date with a tag")[1])
+    assert not own_node.client().describe_secret(SecretId="prod/shop/API_KEY").get("Tags")
 
 
 @checks_transcripts("docs/use/rotation.md")
@@ -216,4 +221,4 @@ def test_functions(own_node, terminal, tmp_path):
 def test_kms(terminal):
     (terminal.directory / "password").write_text("s3cret")
     for step in steps("docs/use/kms.md"):
-        check(terminal, step, status=255 if "An error occurred" in step.printed else 0)
+        check(terminal, step)

@@ -16,3 +16,9 @@ def metrics_text(node: Node) -> str:
 def metrics(node: Node) -> dict[str, float]:
     samples = [line.rsplit(" ", 1) for line in metrics_text(node).splitlines() if not line.startswith("#")]
     return {name: float(value) for name, value in samples}
+
+
+def refused_requests(node: Node) -> dict:
+    """Counts failed requests by operation and outcome. A foreign key, a foreign token and a call of S3 all fail."""
+    counts = metrics(node).items()
+    return {name: n for name, n in counts if name.startswith("conclave_requests_total") and n and '"ok"' not in name}

@@ -12,8 +12,8 @@ struct AccessCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "access",
         abstract:
-            "Grant and request rights to secrets; find out who may do what, and why; register the keys of identity providers.",
-        subcommands: [Grant.self, Revoke.self, List.self] + RequestCommands.all
+            "Grant and request rights to secrets; give applications keys; find out who may do what, and why; register the keys of identity providers.",
+        subcommands: [Grant.self, Revoke.self, List.self, KeyCommands.self] + RequestCommands.all
             + [OffboardCommand.self, Explain.self, WhoCan.self, ProviderKeysCommand.self])
 
     struct Explain: AsyncParsableCommand {
@@ -62,9 +62,11 @@ struct AccessCommands: AsyncParsableCommand {
             }
             let query = ExplainAccess(
                 principal: principal, action: action, resource: resource, context: try Self.context(facts))
-            let answer = try await options.connect().explain(query)
+            let transport = try options.connect()
+            let answer = try await transport.explain(query)
             FileHandles.print(
                 options.format == .json ? JSONText.line(answer) : LineWrapping.wrap(AccessReport(answer).text))
+            if options.format == .text { transport.printNotes(after: answer.changes.map(\.sentence)) }
         }
 
         private func explainRefusals() async throws {
@@ -82,6 +84,7 @@ struct AccessCommands: AsyncParsableCommand {
                 refusals.isEmpty
                 ? "The audit trail has no such refusal.\n" : refusals.map(\.text).joined(separator: "\n")
             FileHandles.print(options.format == .json ? JSONText.line(["refusals": refusals]) : LineWrapping.wrap(text))
+            if options.format == .text { transport.printNotes(after: [text]) }
             try reader.throwIfIncomplete()
         }
 
@@ -128,7 +131,7 @@ struct AccessReport {
 }
 
 extension QueryTransport {
-    /// Sends the query, and fills this cluster's endpoint into the commands that the answer suggests.
+    /// Sends the query, and fills this cluster's endpoint into the commands that a node of 0.12.0 or older suggests.
     func explain(_ query: ExplainAccess) async throws -> AccessAnswer {
         var answer = try await send(query)
         guard answer.changes.map(\.text).contains(where: AWSCommand.hasEndpointPlaceholder), let endpoint = endpoint()

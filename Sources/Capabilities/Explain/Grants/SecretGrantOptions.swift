@@ -116,10 +116,8 @@ struct SecretGrantOptions: ParsableArguments {
 
     /// Nil for `--admin` and `--audit`.
     func pattern() throws(CommandFailure) -> SecretPattern? {
-        guard let text = (read + write).first?.asOneLine else { return nil }
-        do { return try SecretPattern(NameSelection(text).patternText) } catch {
-            throw CommandFailure("'\(text)' (--\(access)) \(error.reason)")
-        }
+        guard let text = (read + write).first else { return nil }
+        return try SecretPattern(option: text, for: access)
     }
 
     /// Writes the members that identify a grant to people.
@@ -165,5 +163,14 @@ struct SecretGrantOptions: ParsableArguments {
                 RepositoryRole(trust: $0, client: client, partition: caller.partition, account: caller.account)
             }
         )
+    }
+}
+
+extension SecretPattern {
+    /// Parses the value of `--read` or `--write`.
+    init(option text: String, for access: SecretGrant.Access) throws(CommandFailure) {
+        do { try self.init(NameSelection(text.asOneLine).patternText) } catch {
+            throw CommandFailure("'\(text.asOneLine)' (--\(access)) \(error.reason)")
+        }
     }
 }

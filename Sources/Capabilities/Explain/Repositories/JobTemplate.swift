@@ -14,13 +14,18 @@ struct JobTemplate {
     private var trust: RepositoryTrust { role.trust }
     private var settings: ClientSettings { role.client.settings }
 
+    /// Where the job's CA file comes from; nil if the system's CAs suffice.
+    private var caSource: String? {
+        settings.caFile?.asOneLine ?? (settings.tokenCAs.isEmpty ? nil : "the output of 'conclave cluster authority'")
+    }
+
     var yaml: String {
         (trust.platform == .github ? gitHubLines : gitLabLines).compactMap(\.self).map { $0 + "\n" }.joined()
     }
 
     var instructions: String {
         let file = trust.platform == .github ? ".github/workflows/deploy.yml" : ".gitlab-ci.yml"
-        let caStep = settings.caFile.map { "Commit \($0.asOneLine) as \(Self.caFileName).\n" } ?? ""
+        let caStep = caSource.map { "Commit \($0) as \(Self.caFileName).\n" } ?? ""
         return """
             The job below reads only this grant. With a .conclave.yaml, select secrets and names as on a laptop instead:
               --project-file .conclave.yaml --environment NAME
@@ -83,7 +88,7 @@ struct JobTemplate {
         let lines: [String?] = [
             "conclave run --job-token",
             "--endpoint-url \(endpoints.asShellWord) --region \(settings.region.asShellWord)",
-            settings.caFile.map { _ in "--ca-bundle \"\(checkout)/\(Self.caFileName)\"" },
+            caSource.map { _ in "--ca-bundle \"\(checkout)/\(Self.caFileName)\"" },
             "--role-arn \(role.arn.asShellWord)",
             "--mask \(selection) -- ./deploy.sh",
         ]

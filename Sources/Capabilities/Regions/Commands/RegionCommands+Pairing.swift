@@ -93,7 +93,7 @@ extension RegionCommands {
                 """
                 The new cluster has replaced the lost one of region \(region.trimmed). Left to do:
                 1. On a node of the new cluster, run: conclave region accounts follow \(try node.directory.region())
-                2. Clients must trust it before you move the name there. \(try node.caFileAdvice())
+                2. Clients must trust it before you move the name there, so give applications new tokens. \(try node.caFileAdvice())
                 3. To make it the primary, run here, and then move the name: conclave region switch-over --to \(region.trimmed)
                 """
             }

@@ -11,9 +11,9 @@ struct RejectionAdvice: Sendable {
 
     private let credentialsAdvice: String
     private let regionAdvice: String
-    private let caFile: String?
+    private let tls: ClientTLS
 
-    init(_ source: ClientSettingsSource) throws(CommandFailure) {
+    init(_ source: ClientSettingsSource, tls: ClientTLS) throws(CommandFailure) {
         let resolved = try source.resolveIdentity()
         var advice = "The credentials came from \(resolved.origin)"
         if resolved.identity == .environmentVariables {
@@ -23,9 +23,13 @@ struct RejectionAdvice: Sendable {
                 advice += "; to use the profile \(name) instead, set \(EnvironmentVariables.profile)=\(name)"
             }
         }
+        if case .appToken(let token) = resolved.identity {
+            advice +=
+                "; if its key \(token.accessKeyID) was revoked, create a new token with 'conclave access key create'"
+        }
         credentialsAdvice = advice + "."
         regionAdvice = source.rawSetting("region").map { "The region \($0.text) came from \($0.origin)" } ?? ""
-        caFile = try source.caFile()
+        self.tls = tls
     }
 
     /// Returns nil unless the response rejects the credentials or the region.
@@ -39,7 +43,7 @@ struct RejectionAdvice: Sendable {
     /// Asks for the region as the console does, without a signature.
     private func region(of endpoint: APIEndpoint) async -> String? {
         guard !AWSHost.isAWS(endpoint.address.host),
-            let connection = try? await HTTPSConnection.open(endpoint, caFile: caFile, responseTimeout: .seconds(3))
+            let connection = try? await HTTPSConnection.open(endpoint, tls: tls, responseTimeout: .seconds(3))
         else { return nil }
         let response = try? await connection.get("/console/region", headers: [("host", endpoint.hostHeader)])
         await connection.close()

@@ -45,7 +45,7 @@ package struct CredentialsFetcher: Sendable {
             return try await profile.credentials(
                 calling: settings.endpointsToCall(for: "signin"), caFile: settings.caFile,
                 responseTimeout: responseTimeout)
-        case .environmentVariables, .profile, .configProfile, .webIdentity, .job:
+        case .environmentVariables, .appToken, .profile, .configProfile, .webIdentity, .job:
             guard let key = try identity.userCredentials() else {
                 throw ClientFailure("a web identity token requires a role")
             }
@@ -86,7 +86,7 @@ package struct CredentialsFetcher: Sendable {
     {
         let endpoints = try settings.endpointsToCall(for: "sts")
         return try await failover.tryEach(of: endpoints) { endpoint async throws(ClientFailure) in
-            let tls = ClientTLS(caPath: settings.caFile, unknownCAAdvice: unknownCAAdvice)
+            let tls = settings.tls(unknownCAAdvice: unknownCAAdvice)
             var connection = try await failover.connect(to: endpoint, tls: tls)
             connection.responseTimeout = responseTimeout
             let result: Result<AccessCredentials, ClientFailure>

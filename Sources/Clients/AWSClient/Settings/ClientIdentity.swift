@@ -10,6 +10,8 @@ package enum ClientIdentity: Equatable, Sendable {
     case job(JobToken)
     /// The key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, plus AWS_SESSION_TOKEN if set.
     case environmentVariables
+    /// The key in CONCLAVE_APP_TOKEN.
+    case appToken(AppToken)
     /// A profile's key in AWS's credentials file.
     case profile(String, file: String)
     /// A profile's key in AWS's configuration file.
@@ -33,6 +35,7 @@ package enum ClientIdentity: Equatable, Sendable {
     package func userCredentials() throws(ClientFailure) -> AccessCredentials? {
         switch self {
         case .webIdentity, .job, .login, .external, .role: return nil
+        case .appToken(let token): return AccessCredentials(accessKeyID: token.accessKeyID, secret: token.secret)
         case .environmentVariables:
             guard let id = EnvironmentVariables.text("AWS_ACCESS_KEY_ID"),
                 let secret = EnvironmentVariables.secret("AWS_SECRET_ACCESS_KEY")

@@ -9,7 +9,7 @@ package enum AWSService: String, CaseIterable, Sendable {
 
     /// The service's key in a `services` section.
     var configKey: String { self == .secretsManager ? "secrets_manager" : rawValue }
-    var endpointVariable: String { "AWS_ENDPOINT_URL_" + configKey.uppercased() }
+    package var endpointVariable: String { "AWS_ENDPOINT_URL_" + configKey.uppercased() }
 }
 
 /// The nodes at which a service is called, in the order to try them.
@@ -36,7 +36,9 @@ extension ClientSettingsSource {
         }
         let failure = missingSettingError("endpoint-url", "cluster to ask")
         guard file == nil, profileFailure == nil, !hasFallbackProfile, !usesJobToken else { throw failure }
-        throw CommandFailure("\(failure); to sign in, run 'conclave login URL'")
+        throw CommandFailure(
+            "\(failure); for an application, set \(EnvironmentVariables.appToken); to sign in, run 'conclave login URL'"
+        )
     }
 
     /// The cluster's nodes or, if Secrets Manager has no endpoint, those of the first service that has one.
@@ -120,7 +122,7 @@ extension ClientSettingsSource {
 
     /// Whether a nested command that inherits no endpoint could switch to the fallback profile, and so to another cluster.
     package var mayFallBackElsewhere: Bool {
-        if usesJobToken { return true }
+        if usesJobToken || usesAppToken { return true }
         guard !isIndependentOfAWS, profileName != Self.fallbackProfileName else { return false }
         // The program may not inherit the variables that name other files than those in the home directory.
         let atHome = ClientSettingsSource(variable: { [variable] in $0 == "HOME" ? variable($0) : nil })
@@ -129,9 +131,10 @@ extension ClientSettingsSource {
 
     private var hasFallbackProfile: Bool { profiles.profile(named: Self.fallbackProfileName) != nil }
 
-    /// Whether the user has named a profile or an endpoint, even if it turns out to be unusable.
+    /// Whether the user has named a profile, an endpoint or an application token, even if it turns out to be unusable.
     package var hasClusterSettings: Bool {
-        (rawSetting("profile") ?? rawSetting("endpoint-url") ?? variableSetting("AWS_ENDPOINT_URL")) != nil
+        usesAppToken
+            || (rawSetting("profile") ?? rawSetting("endpoint-url") ?? variableSetting("AWS_ENDPOINT_URL")) != nil
     }
 
     package func endpoints() throws(CommandFailure) -> [APIEndpoint] { try clusterEndpoints().nodes }
@@ -164,7 +167,7 @@ extension ClientSettingsSource {
         guard let first = nodes.first else { return nil }
         // AWS's settings hold one address, so separate settings list all nodes. A list without that address belongs to
         // another cluster.
-        if nodes.count == 1, flags["endpoint-url"] == nil {
+        if nodes.count == 1, flags["endpoint-url"] == nil, !usesAppToken {
             for list in nodeLists {
                 let listedNodes = try list.endpoints()
                 guard listedNodes.contains(first) else { continue }
@@ -178,6 +181,10 @@ extension ClientSettingsSource {
     /// Follows botocore: the service's variable, the general variable, the `services` section, and the profile.
     func endpointSetting(for service: AWSService) throws(CommandFailure) -> RawSetting? {
         if let flag = rawSetting("endpoint-url", in: .flag) { return flag }
+        if let token = try appToken?.get() {
+            return RawSetting(
+                text: token.endpoints.map(\.url).joined(separator: ","), origin: EnvironmentVariables.appToken)
+        }
         let fileSetting = rawSetting("endpoint-url", in: .file)
         guard settingThatIgnoresEndpoints == nil else { return fileSetting }
         // If the configuration file names the cluster, a variable that is meant for other programs must not redirect

@@ -4,7 +4,7 @@ internal import HTTPClient
 extension ClientSettingsSource {
     /// Describes settings that are valid, but probably select another identity or cluster than the user expects.
     package var warnings: [String] {
-        guard !usesJobToken else { return [] }
+        guard !usesJobToken, !usesAppToken else { return [] }
         var warnings: [String] = []
         if !isProfileFromFlag, let older = variable("AWS_DEFAULT_PROFILE"), let newer = variable("AWS_PROFILE"),
             older != newer

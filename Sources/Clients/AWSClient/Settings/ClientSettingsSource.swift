@@ -1,9 +1,11 @@
 package import AgentConfig
 package import CommandLine
+package import Crypto
 
 /// The sources of a client's settings, in order of precedence: flags, environment variables, the configuration file,
 /// and the AWS profile. A profile that `--profile` selects hides the variables for the settings that it defines.
-/// One that `CONCLAVE_PROFILE` selects hides all of AWS's variables, and so does the fallback profile.
+/// One that `CONCLAVE_PROFILE` selects hides all of AWS's variables, and so does the fallback profile. An application
+/// token hides them too, and takes their place.
 ///
 /// Settings that AWS's tools also have use AWS's variable names: `--role-arn` is `AWS_ROLE_ARN`. All other variables
 /// start with `CONCLAVE_AGENT_`.
@@ -36,10 +38,20 @@ package struct ClientSettingsSource {
     private(set) var profile: SharedProfiles.Profile?
     /// Why the fallback profile is not used, although it exists and no other setting names an endpoint.
     package private(set) var fallbackRefusal: CommandFailure?
+    /// The application token, or why it is unusable. Nil if there is none, or if `--profile` or `--job-token` wins.
+    private(set) var appToken: Result<AppToken, CommandFailure>?
 
+    /// The value of `CONCLAVE_APP_TOKEN`. Unlike other variables it counts even if it is empty: an application whose
+    /// token was not filled in must not run with another identity.
+    package static var appTokenVariable: SecretBytes? {
+        let name = EnvironmentVariables.appToken
+        return EnvironmentVariables.isEmpty(name) ? SecretBytes(utf8: "") : EnvironmentVariables.secret(name)
+    }
+
+    /// - Parameter appToken: Usually ``appTokenVariable``. Nil for a command that works on profiles, such as `login`.
     package init(
         flags: [String: String] = [:], variable: @escaping (String) -> String? = { _ in nil },
-        file: AgentConfigFile? = nil
+        file: AgentConfigFile? = nil, appToken: SecretBytes? = nil
     ) {
         self.flags = flags
         self.variable = variable
@@ -52,7 +64,9 @@ package struct ClientSettingsSource {
         profiles = SharedProfiles(configFile: try? configFile(), credentialsFile: try? credentialsFile())
         profile = profiles.profile(named: profileName)
         guard !isProfileFromFlag else { return }
-        if let setting = variableSetting(EnvironmentVariables.profile) {
+        if let appToken {
+            selectAppToken(appToken)
+        } else if let setting = variableSetting(EnvironmentVariables.profile) {
             selectOwnProfile(setting)
         } else if needsFallbackProfile {
             fallbackRefusal = conflictWithFallback
@@ -68,6 +82,24 @@ package struct ClientSettingsSource {
         ownProfile = setting
         profile = profiles.profile(named: setting.text)
     }
+
+    /// Takes a token whole, without a profile or any of AWS's variables.
+    private mutating func selectAppToken(_ text: SecretBytes) {
+        let name = EnvironmentVariables.appToken
+        hideAWSVariables()
+        profile = nil
+        guard variable(EnvironmentVariables.profile) == nil else {
+            appToken = .failure(
+                CommandFailure("\(name) and \(EnvironmentVariables.profile) both select credentials; unset one of them")
+            )
+            return
+        }
+        do throws(InvalidValue) { appToken = .success(try AppToken(parsing: text)) } catch {
+            appToken = .failure(CommandFailure("\(name) \(error.reason)"))
+        }
+    }
+
+    package var usesAppToken: Bool { appToken != nil }
 
     private mutating func hideAWSVariables() {
         isIndependentOfAWS = true
@@ -85,6 +117,9 @@ package struct ClientSettingsSource {
     func rawSetting(_ name: String, in layer: Layer) -> RawSetting? {
         switch layer {
         case .flag: flags[name].map { RawSetting(text: $0, origin: "--\(name)") }
+        case .variable where name == "region" && usesAppToken:
+            (try? appToken?.get()).map { RawSetting(text: $0.region, origin: EnvironmentVariables.appToken) }
+        case .file where usesAppToken && ["profile", "ca-bundle"].contains(name): nil
         case .variable where name == "profile" && ownProfile != nil: ownProfile
         case .variable:
             isProfileFromFlag && profileSetting(name) != nil

@@ -9,7 +9,7 @@ extension EnvironmentVariables {
         "AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
         "AWS_CONTAINER_AUTHORIZATION_TOKEN",
         "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", "CONCLAVE_ACCESS_KEY_ID", secretAccessKey, "CONCLAVE_AGENT_CONFIG",
-        idToken, profile,
+        idToken, appToken, profile,
     ]
 }
 
@@ -24,7 +24,7 @@ extension ClientIdentity {
         case .job(let token): Set(token.variableNames)
         case .login: ["AWS_CONFIG_FILE", "AWS_LOGIN_CACHE_DIRECTORY"]
         case .external(.process(let process)): [process.fileVariable]
-        case .environmentVariables, .webIdentity, .external(.container): []
+        case .environmentVariables, .appToken, .webIdentity, .external(.container): []
         }
     }
 }

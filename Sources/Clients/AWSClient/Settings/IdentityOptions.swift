@@ -1,6 +1,7 @@
 internal import AgentConfig
 internal import ArgumentParser
 package import CommandLine
+internal import Crypto
 
 /// The flags that select a client's cluster and credentials.
 package struct IdentityOptions: ParsableArguments {
@@ -62,7 +63,8 @@ package struct IdentityOptions: ParsableArguments {
         let source = ClientSettingsSource(
             flags: flagValues.merging(flags) { own, _ in own }.compactMapValues { $0 },
             variable: EnvironmentVariables.text,
-            file: try file.map { path throws(CommandFailure) in try AgentConfigFile(path: path) })
+            file: try file.map { path throws(CommandFailure) in try AgentConfigFile(path: path) },
+            appToken: ClientSettingsSource.appTokenVariable)
         if !isQuiet { for warning in source.warnings { FileHandles.printToStandardError("Warning: \(warning).") } }
         return source
     }

@@ -25,7 +25,11 @@ extension ClientSettingsSource {
             add("endpoint-url of \(service.rawValue)", own.nodes.map(\.url).joined(separator: ","), from: own.origin)
         }
         add("region", settings.region, from: rawSetting("region")?.origin)
-        add("ca-bundle", settings.caFile ?? "the system's", from: rawSetting("ca-bundle")?.origin)
+        if settings.tokenCAs.isEmpty {
+            add("ca-bundle", settings.caFile ?? "the system's", from: rawSetting("ca-bundle")?.origin)
+        } else {
+            add("ca-bundle", "the token's and the system's", from: EnvironmentVariables.appToken)
+        }
         return rows
     }
 }
@@ -34,6 +38,7 @@ extension ClientIdentity {
     fileprivate var summary: String {
         switch self {
         case .environmentVariables, .profile, .configProfile: "access key"
+        case .appToken(let token): "access key \(token.accessKeyID)"
         case .webIdentity: "web identity token"
         case .job: "token of the CI job"
         case .login: "sign-in"

@@ -89,7 +89,7 @@ extension APIClient {
         } catch {
             guard error.code == "UnknownOperationException" else { throw error }
             guard !NameSelection(search.prefix).isForParameters else {
-                throw ClientFailure("this cluster can search only secrets; for parameters, use 'aws ssm'")
+                throw ClientFailure("this cluster can search only secrets; for parameters, use 'conclave with aws ssm'")
             }
             return try await list(search, pagesMax: pagesMax)
         }

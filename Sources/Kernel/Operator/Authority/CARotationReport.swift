@@ -30,7 +30,9 @@ struct CARotationReport: Codable, Sendable {
             }
         if isWaiting { return "Authority rotation: \(activity). It waits for \(pendingDescription)." }
         let nextStepHint =
-            phase == .trusting ? " When all clients trust both, run: conclave operator rotate-authority --finish" : ""
+            phase == .trusting
+            ? " When all clients trust both, and applications have new tokens, run: conclave operator rotate-authority --finish"
+            : ""
         return "Authority rotation: \(activity)." + nextStepHint
     }
 

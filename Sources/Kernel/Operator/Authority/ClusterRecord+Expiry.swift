@@ -28,7 +28,9 @@ extension ClusterRecord {
             }
         let command = "conclave operator rotate-authority --data-dir DIRECTORY"
         let advice =
-            rotation == nil ? command : "Give the new CA bundle to every client, and then run: \(command) --finish"
+            rotation == nil
+            ? command
+            : "Give the new CA bundle to every client and new tokens to applications, and then run: \(command) --finish"
         return [
             Finding(
                 ClusterFindingCode.authorityExpiring, severity: secondsLeft <= Self.criticalSeconds ? .critical : nil,

@@ -6,7 +6,7 @@ package struct RotateAuthority: AsyncParsableCommand {
         commandName: "rotate-authority", abstract: "Replace the cluster's certificate authority, in two steps.",
         discussion: """
             The first step makes a new authority, which nodes and paired regions then trust beside the old one. Give every client the bundle of both, \
-            which 'conclave cluster authority' prints. The second step, --finish, replaces all certificates and drops the old authority. The cluster \
+            which 'conclave cluster authority' prints, and give applications new tokens. The second step, --finish, replaces all certificates and drops the old authority. The cluster \
             serves meanwhile, and goes on if you end this command; 'conclave cluster status' shows what it waits for.
 
             Example:
@@ -16,7 +16,10 @@ package struct RotateAuthority: AsyncParsableCommand {
     private static let pollsPerLine = 10
 
     @OptionGroup var node: LocalNodeOptions
-    @Flag(help: "The second step. A client that does not trust the new authority can no longer connect.")
+    @Flag(
+        help:
+            "The second step. A client that does not trust the new authority can no longer connect, nor can an application token from before the first step."
+    )
     var finish = false
     @Flag(name: .customLong("no-wait"), help: "Exit as soon as the cluster has accepted the request.")
     var endsAtOnce = false
@@ -41,6 +44,7 @@ package struct RotateAuthority: AsyncParsableCommand {
     private static let firstStepMessage = """
         Nodes and paired regions trust the old and the new authority. Next:
         1. Give every client, and pods that join, the bundle of both: conclave cluster authority
+           Give applications new tokens, since the next step stops older ones: conclave access key create NAME
         2. Run: conclave operator rotate-authority --finish
         """
     private static let secondStepMessage = """

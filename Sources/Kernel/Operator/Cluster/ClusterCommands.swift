@@ -125,7 +125,8 @@ extension ClusterCommands {
             commandName: "remove", abstract: "Remove a node from the cluster permanently.",
             discussion: """
                 A leader transfers the leadership first. A removed node cannot rejoin under its old identity. The command \
-                refuses if no majority of the remaining nodes answers.
+                refuses if no majority of the remaining nodes answers. First give new tokens to applications whose \
+                token names only this node.
 
                 Example:
                   conclave cluster remove --node 3 --data-dir /var/lib/conclave

@@ -173,7 +173,8 @@ struct ClusterFindings {
         guard rotation.phase == .trusting, !rotation.isWaiting else { return nil }
         return Finding(
             ClusterFindingCode.authorityRotationUnfinished,
-            text: "The old authority stays valid until you finish its rotation. First let all clients trust both.",
+            text:
+                "The old authority stays valid until you finish its rotation. First let all clients trust both, and give applications new tokens.",
             advice: "conclave operator rotate-authority --finish --data-dir DIRECTORY")
     }
 

@@ -43,7 +43,7 @@ struct AWSVariableOwnership {
         for variable in Self.profileNames {
             guard let name = EnvironmentVariables.text(variable) else { continue }
             let namesCluster = await namesCluster(source.endpointSettings(ofProfile: name))
-            if namesCluster || name == source.profileName { profileVariables.insert(variable) }
+            if namesCluster || name == source.profileName && !source.usesAppToken { profileVariables.insert(variable) }
         }
         let profile = Self.profileNames.lazy.compactMap(EnvironmentVariables.text).first ?? "default"
         guard let exportedKeyID else { return }

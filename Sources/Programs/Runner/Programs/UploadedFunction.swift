@@ -78,8 +78,11 @@ package struct UploadedFunction: Sendable {
             throw FunctionFailure.configuration(
                 "The runner has no runtime '\(invocation.runtime)'; it has python3.* and provided*.")
         }
-        let caFile = cluster.settings.caFile ?? Sandbox.systemCAFile
-        if let caFile { try job.fileSystem.addFile(copyOf: caFile, at: Self.caBundlePath) }
+        if let bundle = cluster.settings.tokenCABundle() {
+            try job.fileSystem.addFile(bundle, at: Self.caBundlePath)
+        } else if let caFile = cluster.settings.caFile ?? Sandbox.systemCAFile {
+            try job.fileSystem.addFile(copyOf: caFile, at: Self.caBundlePath)
+        }
         let url = cluster.currentEndpoint(for: "secretsmanager").url
         let defaults = [
             "SECRETS_MANAGER_ENDPOINT": url, "AWS_ENDPOINT_URL": url, "AWS_CA_BUNDLE": Self.caBundlePath,

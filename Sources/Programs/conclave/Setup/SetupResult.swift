@@ -76,7 +76,9 @@ struct SetupResult {
         newNode?.notes.forEach(add)
         if let keys {
             add("\nThe root access key of the account \(keys.founding.account) is shown only once. Store it safely:\n")
-            add("    unset \(EnvironmentVariables.profile) AWS_PROFILE AWS_SESSION_TOKEN")
+            add(
+                "    unset \(EnvironmentVariables.profile) AWS_PROFILE AWS_SESSION_TOKEN \(EnvironmentVariables.appToken)"
+            )
             pieces.append(
                 SecretBytes(
                     "    export AWS_ACCESS_KEY_ID=\(keys.rootKey.accessKeyID) AWS_SECRET_ACCESS_KEY=",

@@ -49,7 +49,10 @@ struct StandbyCommands: AsyncParsableCommand {
         func run() async throws {
             let request = AddStandbyRulesRequest(
                 region: rule.region.trimmed, account: rule.account?.trimmed, prefixes: try rule.rulePrefixes())
-            try node.sendAndPrint(request) { $0.text + "Clients must trust both regions. \(try node.caFileAdvice())\n" }
+            try node.sendAndPrint(request) {
+                $0.text + "Give applications new tokens: one from before the first rule stops at a failover.\n"
+                    + "Clients must trust both regions. \(try node.caFileAdvice())\n"
+            }
         }
     }
 
