@@ -7,7 +7,7 @@ struct FuzzTarget: Sendable, CustomTestStringConvertible {
     static let all: [FuzzTarget] = [
         http, json, query, sigv4, policies, jwt, keySets, schedules, environment, peerFrames, regionFrames, snapshots,
         logSegments, auditFiles, auditArchive, profiles, templates, properties, yamlSecrets, kubernetesSecrets,
-        importGuards, applyFile, proxyHeader, logins,
+        importGuards, applyFile, proxyHeader, logins, appTokens, appTokenSettings,
     ]
 
     let name: String
