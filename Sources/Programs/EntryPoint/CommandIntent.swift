@@ -41,7 +41,7 @@ package struct CommandIntent: Encodable, Sendable {
             "read parameters", keywords: "parameter parameters ssm",
             [
                 "secret list": "List them with --prefix ssm:/PATH/.",
-                "secret get": "Print ssm:NAME. To write or delete a parameter, use 'conclave with aws ssm'.",
+                "secret get": "Print ssm:NAME. To write or delete one, use 'conclave with aws ssm'.",
             ]),
         Self(
             "start a program", keywords: "iam terraform tofu cosign aws",
