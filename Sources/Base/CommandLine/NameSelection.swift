@@ -24,7 +24,7 @@ package struct NameSelection: Hashable, Sendable {
     package var isForParameters: Bool { text.hasPrefix(Self.parameterScheme) }
 
     /// Refuses `ssm:` in a command that cannot handle parameters.
-    package func requireSecrets(advice: String = "use 'aws ssm'") throws(CommandFailure) {
+    package func requireSecrets(advice: String = "use 'conclave with aws ssm'") throws(CommandFailure) {
         guard isForParameters else { return }
         throw CommandFailure("this command takes only secrets; for a parameter, \(advice)")
     }
