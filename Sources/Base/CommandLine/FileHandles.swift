@@ -21,8 +21,9 @@ package enum FileHandles {
         exit(1)
     }
 
-    /// Prints a message for people, wrapped if it goes to a terminal.
+    /// Prints a message for people, wrapped if it goes to a terminal, and without the secret of an application token.
     package static func printToStandardError(_ message: String) {
+        let message = AppTokenText.hidingSecrets(in: message)
         _ = write(LineWrapping.wrap(message, to: LineWrapping.errorWidth) + "\n", to: STDERR_FILENO)
     }
 

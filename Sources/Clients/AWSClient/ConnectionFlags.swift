@@ -21,6 +21,9 @@ package struct ConnectionFlags {
         }
     }
 
+    /// The options as the end of a command: each word quoted for a shell, and after a space.
+    package var suffix: String { words.map { " " + $0.asShellWord }.joined().asOneLine }
+
     /// Whether the advice has a command that calls the API of the reader's default cluster.
     package static func hasAPICommand(_ advice: String) -> Bool {
         advice.replacing("sudo conclave ", with: "").split(separator: "conclave ", omittingEmptySubsequences: false)
@@ -33,14 +36,16 @@ package struct ConnectionFlags {
     package func reminder(after advice: String) -> String? {
         guard !words.isEmpty, Self.hasAPICommand(advice) else { return nil }
         let otherTargets = ["--data-dir", "--profile"].filter { advice.contains(" \($0) ") }
-        return "Add \(words.map(\.asShellWord).joined(separator: " ").asOneLine) to these commands"
+        return "Add\(suffix) to these commands"
             + (otherTargets.isEmpty ? "" : ", unless they have \(otherTargets.joined(separator: " or "))")
             + (advice.contains("conclave with aws ") ? "; in 'conclave with', before the program." : ".")
     }
 
     /// Adds the reminder to an error message that needs it.
     package func addingReminder(toError message: String) -> String {
-        guard Self.errorCommands.contains(where: message.contains), let reminder = reminder(after: message) else {
+        // The usage that follows a usage error is no advice.
+        let advice = String(message.split(separator: "\nUsage: ").first ?? "")
+        guard Self.errorCommands.contains(where: advice.contains), let reminder = reminder(after: advice) else {
             return message
         }
         return message + "\n" + reminder

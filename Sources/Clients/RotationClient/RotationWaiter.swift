@@ -28,7 +28,7 @@ package struct RotationWaiter {
         guard status["LockedOut"] != nil else { return nil }
         guard status["LockoutCause"]?.text == "refused" else {
             return "The database has a new password that is not current, so applications cannot log in until "
-                + "'conclave secret rotate \(secret)' succeeds."
+                + "'conclave secret rotate \(secret)\(ConnectionFlags().suffix)' succeeds."
         }
         return "The database refuses the current login, so applications cannot log in. "
             + refusalAdvice(for: secret, rollbackVersion: status["RollbackVersionId"]?.text)
@@ -36,11 +36,13 @@ package struct RotationWaiter {
 
     /// Says how to repair a current login that the database refuses.
     package static func refusalAdvice(for secret: String, rollbackVersion: String?) -> String {
-        let repair = "the secret's password in the database, and run 'conclave rotation check \(secret)'."
+        let repair =
+            "the secret's password in the database, and run 'conclave rotation check \(secret)\(ConnectionFlags().suffix)'."
         guard let version = rollbackVersion?.asOneLine.asShellWord else {
             return "Correct the secret, or set \(repair)"
         }
-        return "Undo the write with 'conclave secret rollback \(secret) --to=\(version)', or set \(repair)"
+        return
+            "Undo the write with 'conclave secret rollback \(secret) --to=\(version)\(ConnectionFlags().suffix)', or set \(repair)"
     }
 
     /// Returns once the rotation to `version` has succeeded, with the notes of its steps, if they left any.
@@ -100,7 +102,7 @@ package struct RotationWaiter {
         return text.isEmpty ? nil : String(text).asOneLine
     }
 
-    private var showCommand: String { "'conclave rotation show \(secret)'" }
+    private var showCommand: String { "'conclave rotation show \(secret)\(ConnectionFlags().suffix)'" }
 
     private func unfinished(_ cause: String) -> CommandFailure {
         let right = initialStatus == nil ? " and errors to a caller with conclave:DescribeRotation" : ""
@@ -139,7 +141,9 @@ package struct RotationWaiter {
                     + "The cluster keeps retrying. Fix the cause, and run this command again to retry at once.")
         }
         guard status["State"]?.text != "paused" else {
-            throw ClientFailure("the rotation was turned off midway; 'conclave secret rotate \(secret)' finishes it")
+            throw ClientFailure(
+                "the rotation was turned off midway; 'conclave secret rotate \(secret)\(ConnectionFlags().suffix)' finishes it"
+            )
         }
         guard ["ClusterPaused", "AwaitedStandby", "SwitchingOver"].allSatisfy({ status[$0] == nil }) else {
             throw ClientFailure("the cluster is holding the rotation back; \(showCommand) says why")

@@ -7,7 +7,7 @@ internal import Crypto
 enum TokenArguments {
     /// Leaves a program's arguments alone, and shell commands such as that of `--reload-command`.
     static func check(_ arguments: [String]) throws {
-        for argument in arguments.prefix(while: { $0 != "--" }) where argument.contains(AppToken.marker) {
+        for argument in arguments.prefix(while: { $0 != "--" }) where argument.contains(AppTokenText.marker) {
             guard argument.split(whereSeparator: \.isWhitespace).count == 1,
                 let id = AppToken.accessKeyIDs(in: SecretBytes(utf8: argument)).min()
             else { continue }

@@ -74,13 +74,14 @@ struct SecretDelete: AsyncParsableCommand {
             }
         }
         let outcome = SecretOutcome(answer)
-        let recovery = ". Until \(outcome.deletionDate ?? ""), 'conclave secret restore \(outcome.name)' brings it back"
+        let recovery =
+            ". Until \(outcome.deletionDate ?? ""), 'conclave secret restore \(outcome.name)\(ConnectionFlags().suffix)' brings it back"
         options.printResult(outcome, "Deleted \(outcome.name)\(force ? " permanently" : recovery).\n")
         guard isPersonal else { return }
         let remedy =
             force
             ? "end the user's sessions in the database, and drop the user."
-            : "run 'conclave secret restore \(outcome.name)' and 'conclave secret rotate \(outcome.name)', and delete it again."
+            : "run 'conclave secret restore \(outcome.name)\(ConnectionFlags().suffix)' and 'conclave secret rotate \(outcome.name)\(ConnectionFlags().suffix)', and delete it again."
         warnOfRemainingUser(advice: "Unless you have just rotated the secret, \(remedy)")
     }
 

@@ -83,7 +83,8 @@ struct SingleSecretClient {
 
     private mutating func addingHint(_ failure: ClientFailure) async -> CommandFailure {
         if failure.code == "InvalidRequestException", ErrorPhrase.secretDeleted.occurs(in: failure.description) {
-            return CommandFailure("\(failure)\n'conclave secret restore \(id)' brings it back.")
+            return CommandFailure(
+                "\(failure)\n'conclave secret restore \(id)\(ConnectionFlags().suffix)' brings it back.")
         }
         // A caller whose access is limited to certain names gets AccessDeniedException for a mistyped one.
         guard failure.code == Self.notFoundCode || failure.code == Self.accessDeniedCode else {
@@ -91,7 +92,9 @@ struct SingleSecretClient {
         }
         var lines = [failure.description]
         if id.hasSuffix("/") {
-            lines.append("This command takes one secret, not a folder; see 'conclave secret list --prefix \(id)'.")
+            lines.append(
+                "This command takes one secret, not a folder; see 'conclave secret list --prefix \(id)\(ConnectionFlags().suffix)'."
+            )
         }
         if let suggestion = await client.suggestion(for: id) { lines.append(suggestion) }
         return CommandFailure(lines.joined(separator: "\n"))

@@ -15,7 +15,7 @@ struct MissingFolderWarning: Encodable {
     init?(_ entries: [ImportReport.Entry], isDryRun: Bool) {
         let written = entries.filter { $0.result.verb != nil }
         guard written.contains(where: { !$0.name.contains("/") }) else { return nil }
-        let options = ConnectionFlags().words.map { " " + $0.asShellWord }.joined()
+        let options = ConnectionFlags().suffix
         undo =
             isDryRun ? [] : Self.deletion(of: written, options: options) + Self.rollbacks(of: written, options: options)
 

@@ -35,8 +35,8 @@ extension SecretImporter {
         let name = item.name.asShellWord
         let advice =
             SecretObject(stored.bytes.withoutByteOrderMark) == nil
-            ? "remove it from the source, or change it with 'conclave secret edit \(name)'"
-            : "change its other members with 'conclave secret set \(name)#MEMBER' or 'conclave secret edit \(name)'"
+            ? "remove it from the source, or change it with 'conclave secret edit \(name)\(ConnectionFlags().suffix)'"
+            : "change its other members with 'conclave secret set \(name)#MEMBER\(ConnectionFlags().suffix)' or 'conclave secret edit \(name)\(ConnectionFlags().suffix)'"
         return .refused(
             reason: "is rotating, so it is kept, since an old password would lock applications out; \(advice)")
     }

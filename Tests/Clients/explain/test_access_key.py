@@ -77,8 +77,9 @@ def test_create_names_the_rights_that_an_existing_user_keeps(node, iam, user):
     iam.add_user_to_group(GroupName=group, UserName=user)
     iam.attach_group_policy(GroupName=group, PolicyArn="arn:aws:iam::aws:policy/AdministratorAccess")
     iam.put_user_policy(UserName=user, PolicyName="only-iam", PolicyDocument=document("iam:*", Resource="*"))
-    notes = access(node, "key", "create", user).stderr
-    assert "the existing user" in notes and "AdministratorAccess" in notes and "only-iam" in notes
+    for options, statement in ((["--dry-run"], "exists already"), ([], "the existing user")):
+        notes = access(node, "key", "create", user, *options).stderr
+        assert statement in notes and "AdministratorAccess" in notes and "only-iam" in notes
 
 
 def test_the_advice_for_a_user_without_rights_works(node, user, tmp_path):
@@ -214,6 +215,17 @@ def test_revoke_takes_a_leaked_token_and_never_calls_its_address(node, own_node,
     foreign = create_token(own_node)
     assert "nothing was revoked" in refusal(revoke_input(node, foreign))
     assert with_token(foreign, "whoami").returncode == 0
+
+
+@pytest.mark.parametrize(("bytes_before_chunk_end", "encoding"), [(8, "ascii"), (33, "ascii"), (8, "utf-16")])
+def test_revoke_finds_a_token_in_a_long_log(node, iam, user, tmp_path, bytes_before_chunk_end, encoding):
+    token = Token.parse(create_token(node, user=user))
+    log = tmp_path / "log"
+    log.write_text("-" * (3 * 65_536 - bytes_before_chunk_end) + token.text + "\nanother line" * 10_000, encoding)
+    with log.open() as file:
+        command = [executable(), "access", "key", "revoke"]
+        subprocess.run(command, env=node.client_environment(), stdin=file, check=True, timeout=60)
+    assert states(iam, user) == {token.key_id: "Inactive"}
 
 
 def test_mistaken_input_changes_nothing_and_is_not_repeated(node, iam, user):

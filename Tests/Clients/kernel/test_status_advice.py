@@ -19,7 +19,7 @@ from support.identities import client_with_credentials, document
 from support.keys import new_account_root
 from support.manual import Terminal
 from support.marks import LONG
-from support.node import ACCOUNT, Node, executable
+from support.node import ACCOUNT, REPOSITORY, Node, executable
 from support.operator import conclave
 from support.parameters import User, get, parameter_policy, put, statement
 from support.waiting import wait_for
@@ -133,6 +133,23 @@ def test_advice_of_an_error_works_with_the_repeated_flags(deployment, grantee, a
     assert command.startswith(f"conclave {advised}") and reminder.startswith(f"Add {flags} to these commands")
     terminal.run(command.replace(" aws ", f" {flags} aws ") if " aws " in command else f"{command} {flags}")
     terminal.run(grant)
+
+
+def test_advice_after_a_deletion_restores_in_the_same_cluster(deployment, tmp_path):
+    node = deployment.node
+    terminal = Terminal(tmp_path, **{name: text for name, text in node.client_environment().items() if "KEY" in name})
+    flags = f"--endpoint-url {node.endpoint} --region {node.region} --ca-bundle {node.ca_file}"
+    node.client().create_secret(Name="mistake", SecretString="kept")
+    terminal.run(re.search(r"'(conclave .*?)'", terminal.run(f"conclave secret delete mistake {flags}"))[1])
+    assert node.client().get_secret_value(SecretId="mistake")["SecretString"] == "kept"
+
+
+def test_every_advised_command_about_a_named_secret_repeats_the_connection_options():
+    advised = re.compile(r"'conclave (?:secret|rotation|function|access) [^'\n]*\\\([^'\n]*'")
+    folders = ("Programs/Everyday", "Programs/Import", "Programs/Launcher", "Clients/RotationClient")
+    files = [file for folder in folders for file in (REPOSITORY / "Sources" / folder).rglob("*.swift")]
+    commands = [command for file in files for command in advised.findall(file.read_text())]
+    assert commands and [command for command in commands if "ConnectionFlags().suffix" not in command] == []
 
 
 def test_pasted_advice_moves_an_expiry(deployment, tmp_path, request):

@@ -132,6 +132,23 @@ def test_a_token_in_an_argument_is_refused_without_being_repeated(token, secret)
     assert with_token(token, "run", "--env", f"A={secret['Name']}", "--", "test", token).returncode == 0
 
 
+def test_a_token_in_place_of_a_program_or_a_setting_is_not_repeated(node, token, secret, home):
+    assignment = f"CONCLAVE_APP_TOKEN={token}"
+    for command in (("run", "--env", f"A={secret['Name']}", "--"), ("with",)):
+        done = with_token(token, *command, assignment, "true")
+        assert "cannot run" in done.stderr and Token.parse(token).key_id in done.stderr
+    names = ["CONCLAVE_PROFILE", "CONCLAVE_ENDPOINTS", "CONCLAVE_AGENT_CONFIG", "AWS_PROFILE", "AWS_ROLE_ARN"]
+    for name in [*names, *(name for name in node.client_environment() if name.startswith("AWS_"))]:
+        done = conclave("secret", "get", secret["Name"], **node.client_environment() | {name: token, "HOME": home})
+        assert Token.parse(token).secret not in done.stdout + done.stderr, name
+
+
+def test_an_option_for_other_credentials_does_not_replace_the_tokens_key(token, home):
+    for option in ("--shared-credentials-file", "--web-identity-token-file"):
+        done = with_token(token, "whoami", option, f"{home}/.aws/config")
+        assert done.returncode == 1 and f"CONCLAVE_APP_TOKEN and {option} both select credentials" in done.stderr
+
+
 def test_a_newcomer_is_led_to_the_token(tmp_path):
     assert "conclave access key create" in conclave("token", "create").stderr
     assert "set CONCLAVE_APP_TOKEN" in conclave("secret", "list", HOME=str(tmp_path)).stderr
@@ -190,7 +207,7 @@ def test_a_first_standby_is_announced_before_a_failover_stops_a_token(standby, v
     home, away = standby.nodes
     home.client().create_secret(Name="prod/db", SecretString=value)
     old = create_token(home, "--read", "prod/*")
-    assert "Give applications new tokens" in standby.region_command(home, "standby", "add", AWAY)
+    assert "Replace application tokens" in standby.region_command(home, "standby", "add", AWAY)
     wait_for(lambda: "lacks the cluster's CA" in with_token(old, "whoami").stderr, ARRIVES_SECONDS, "the warning")
 
     # The first address stands for the name that moves.

@@ -13,7 +13,7 @@ struct AccessCommands: AsyncParsableCommand {
         commandName: "access",
         abstract:
             "Grant and request rights to secrets; give applications keys; find out who may do what, and why; register the keys of identity providers.",
-        subcommands: [Grant.self, Revoke.self, List.self, KeyCommands.self] + RequestCommands.all
+        subcommands: [Grant.self, Revoke.self, List.self, AccessKeyCommands.self] + RequestCommands.all
             + [OffboardCommand.self, Explain.self, WhoCan.self, ProviderKeysCommand.self])
 
     struct Explain: AsyncParsableCommand {

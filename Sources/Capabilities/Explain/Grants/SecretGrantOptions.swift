@@ -104,7 +104,10 @@ struct SecretGrantOptions: ParsableArguments {
                 "--show-names, --max-duration and --rotate-after need --approvers or --approver-person.")
         }
         guard isForPeople || !admin else {
-            throw ValidationError("--admin is for --team and --person. To others, attach AdministratorAccess in IAM.")
+            throw ValidationError(
+                "--admin is for --team and --person. To others, attach AdministratorAccess in IAM, like: "
+                    + "conclave with aws iam attach-user-policy --user-name NAME --policy-arn arn:aws:iam::aws:policy/AdministratorAccess"
+            )
         }
         guard isForPeople || !audit else {
             throw ValidationError("--audit is for --team and --person. To others, attach ConclaveAuditor in IAM.")

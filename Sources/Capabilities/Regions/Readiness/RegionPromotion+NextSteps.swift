@@ -19,11 +19,11 @@ extension RegionPromotion {
         if adoptedRules?.isEmpty == false, (try? node.store.level()) ?? .v0_1 >= .v0_12 {
             steps.append(
                 "Point the DNS name, or your load balancer, at the nodes of \(localRegion). "
-                    + "Clients that trust both regions keep their settings. Others need: conclave cluster authority \(option)"
+                    + "Clients that trust both regions keep their settings. Others need a new application token, or: conclave cluster authority \(option)"
             )
         } else {
             steps.append(
-                "Give clients the address of this cluster, the region \(localRegion), and this CA: "
+                "Give clients a new application token, or the address of this cluster, the region \(localRegion), and this CA: "
                     + "conclave cluster authority \(option)")
         }
         steps.append(

@@ -8,10 +8,9 @@ package import HTTPClient
 ///
 /// docs/reference/app-token.md specifies the format. No error quotes any part of a token.
 package struct AppToken: Sendable {
-    /// The part of every version's tokens that comes before the version number.
-    package static let marker = "conclave-app-v"
     /// More than a token with dozens of nodes and CAs needs, and less than Linux allows for a variable.
     package static let byteCountMax = 65_536
+    private static let marker = AppTokenText.marker
     private static let prefix = marker + "1"
     private static let checksumByteCount = 4
 

@@ -88,10 +88,9 @@ package struct ClientSettingsSource {
         let name = EnvironmentVariables.appToken
         hideAWSVariables()
         profile = nil
-        guard variable(EnvironmentVariables.profile) == nil else {
-            appToken = .failure(
-                CommandFailure("\(name) and \(EnvironmentVariables.profile) both select credentials; unset one of them")
-            )
+        let otherFlag = ["web-identity-token-file", "shared-credentials-file"].first { flags[$0] != nil }
+        if let other = variableSetting(EnvironmentVariables.profile)?.origin ?? otherFlag.map({ "--" + $0 }) {
+            appToken = .failure(CommandFailure("\(name) and \(other) both select credentials; remove one of them"))
             return
         }
         do throws(InvalidValue) { appToken = .success(try AppToken(parsing: text)) } catch {

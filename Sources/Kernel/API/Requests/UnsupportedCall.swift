@@ -62,7 +62,7 @@ struct UnsupportedCall: Sendable {
 
     private static func sentence(forService service: String) -> String {
         "Conclave does not offer the service '\(service)'. If this call was meant for AWS, set Conclave's endpoint for single services, "
-            + "as in AWS_ENDPOINT_URL_SECRETS_MANAGER, instead of AWS_ENDPOINT_URL."
+            + "as in AWS_ENDPOINT_URL_SECRETS_MANAGER, instead of AWS_ENDPOINT_URL. Under 'conclave with', run the program without it."
     }
 
     /// Extracts the service from `AWS4-HMAC-SHA256 Credential=KEY/DAY/REGION/SERVICE/aws4_request, ...`.

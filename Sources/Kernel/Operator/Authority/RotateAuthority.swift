@@ -44,6 +44,7 @@ package struct RotateAuthority: AsyncParsableCommand {
     private static let firstStepMessage = """
         Nodes and paired regions trust the old and the new authority. Next:
         1. Give every client, and pods that join, the bundle of both: conclave cluster authority
+           Runners need it too, or rotations stop. People get it with their next: conclave login
            Give applications new tokens, since the next step stops older ones: conclave access key create NAME
         2. Run: conclave operator rotate-authority --finish
         """

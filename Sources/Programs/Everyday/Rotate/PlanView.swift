@@ -76,11 +76,13 @@ struct PlanView {
         let remedy: String? =
             switch LoginRefusal.Code(rawValue: refusal?["Code"]?.text ?? "") {
             case .form:
-                "'conclave secret edit \(name)' changes the value. For a form that cannot rotate in place, rotate a JSON login "
+                "'conclave secret edit \(name)\(ConnectionFlags().suffix)' changes the value. For a form that cannot rotate in place, rotate a JSON login "
                     + "and build the value from it, as docs/use/run.md#map-variables shows. For another server, give --function."
             case .member:
                 "Name one, and repeat your options:"
-                    + texts("Members", in: refusal).map { "\n  conclave secret rotate \("\(name)#\($0)".shellQuoted)" }
+                    + texts("Members", in: refusal).map {
+                        "\n  conclave secret rotate \("\(name)#\($0)".shellQuoted)\(ConnectionFlags().suffix)"
+                    }
                     .joined()
             case .engine:
                 "For a database, add --engine with postgres, mysql, mariadb or valkey. For any other server, give --function."
@@ -95,7 +97,7 @@ struct PlanView {
                     + "a database user of its own"
                     + (json["Login"]?["Shape"]?.text == "members" ? "." : ", or \(singleSecretAdvice)")
             case .unfinished:
-                "Finish it with 'conclave secret rotate \(name)', or end it with 'conclave rotation abandon \(name)'."
+                "Finish it with 'conclave secret rotate \(name)\(ConnectionFlags().suffix)', or end it with 'conclave rotation abandon \(name)\(ConnectionFlags().suffix)'."
             case .upgrade, nil: nil
             }
         return [refusal?["Message"]?.text?.asOneLine, remedy].compactMap { $0 }.joined(separator: "\n")

@@ -84,7 +84,8 @@ struct RotationSetup {
         if mayBePersonal, let engine, engine != .valkey {
             throw CommandFailure(
                 "'\(metadata.name)' has no 'password'. For an application's login, add the current one with "
-                    + "'conclave secret edit \(metadata.name)'.\n\(Self.personalLoginAdvice)")
+                    + "'conclave secret edit \(metadata.name)\(ConnectionFlags().suffix)'.\n\(Self.personalLoginAdvice)"
+            )
         }
         guard let engine else { return try await follow(try await requirePlan(), mayBePersonal: mayBePersonal) }
         return try await registerForJSONLogin(engine, administrator: try? login.member("masterarn").unwipedString)
@@ -115,7 +116,7 @@ struct RotationSetup {
         case "noLogin":
             throw CommandFailure(
                 "'\(name)' has no rotation function, and is no database login. Give --function. For a random value that no "
-                    + "other system must be told, make one with 'conclave function create NAME --kind generated --secret \(name)'"
+                    + "other system must be told, make one with 'conclave function create NAME --kind generated --secret \(name)\(ConnectionFlags().suffix)'"
                     + personalAdvice)
         default:
             guard let function = plan.function, let text = plan.text else {
@@ -202,7 +203,7 @@ struct RotationSetup {
                     " The secret gives only the user's name. The function gives the role and the administrator's secret, which "
                     + "names the server; 'conclave with aws lambda update-function-configuration' changes its variables."
             } else if function.plan == nil {
-                hint = " 'conclave secret edit \(metadata.name)' changes the login."
+                hint = " 'conclave secret edit \(metadata.name)\(ConnectionFlags().suffix)' changes the login."
             } else if detail.hasPrefix("DatabaseError: Network failed") {
                 hint = " If runners reach the server at another address, add --host HOST:PORT."
             }
@@ -235,7 +236,7 @@ struct RotationSetup {
         do { _ = try await removeIfUnused(name) } catch {
             FileHandles.printToStandardError(
                 "Warning: the earlier function is no longer used, and could not be removed: \(error)\n"
-                    + "Remove it with 'conclave function delete \(name)'.")
+                    + "Remove it with 'conclave function delete \(name)\(ConnectionFlags().suffix)'.")
         }
     }
 

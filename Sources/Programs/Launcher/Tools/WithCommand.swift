@@ -12,7 +12,8 @@ package struct WithCommand: AsyncParsableCommand {
         usage: "conclave with [<options>] <program> [<argument> ...]",
         discussion: """
             The program gets this command's endpoint, region, CA and credentials in place of your AWS variables and profiles. \
-            All its AWS calls go to the cluster, also those for S3, and its session is not renewed; start applications with 'conclave run'. \
+            All its AWS calls go to the cluster, also those for S3, so a Terraform configuration must have no resources of the real AWS. \
+            The session is not renewed; start applications with 'conclave run'. \
             A program whose AWS SDK is from before July 2023 ignores the endpoint and calls AWS, except 'aws' itself, which gets --endpoint-url.
 
             Options go before the program. If the cluster does not accept the connection, the program does not start and the exit \

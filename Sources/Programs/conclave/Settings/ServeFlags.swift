@@ -76,7 +76,8 @@ struct ServeFlags: ParsableArguments {
 
     @Option(
         help: """
-            PEM file with a certificate of your own, followed by its chain. Needs tls-key-file. (default: the \
+            PEM file with a certificate of your own, followed by its chain. Needs tls-key-file. One of a private CA stops \
+            older application tokens. (default: the \
             cluster's authority issues and renews one)
             """)
     var tlsCertificateFile: String?

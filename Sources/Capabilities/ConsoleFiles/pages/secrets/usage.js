@@ -16,7 +16,7 @@ export const shellWord = (text) => (/^[\w/+.@:-][\w/+=.@:-]*$/.test(text) ? text
 /** Says where a `conclave` command runs. It has no --endpoint-url, which would switch off the profile of `conclave login`. */
 export const terminalNote = () => [" Run it where ", h("code", "conclave whoami"), " shows this cluster."];
 /** Says how to start code that has no credentials of its own, since an SDK would otherwise take those for AWS. */
-export const withNote = (program) => [" To try it with your own sign-in, run ", h("code", `conclave with ${program}`), "."];
+export const withNote = (program) => [" To try it with your own sign-in, run ", h("code", `conclave with ${program}`), ". All its AWS calls then go to Conclave."];
 /** For printable text, a JSON string is also a valid Python and YAML string. */
 const literal = JSON.stringify;
 

@@ -50,7 +50,9 @@ struct StandbyCommands: AsyncParsableCommand {
             let request = AddStandbyRulesRequest(
                 region: rule.region.trimmed, account: rule.account?.trimmed, prefixes: try rule.rulePrefixes())
             try node.sendAndPrint(request) {
-                $0.text + "Give applications new tokens: one from before the first rule stops at a failover.\n"
+                $0.text
+                    + "Replace application tokens from before the first rule, which fail or read old values after a failover: "
+                    + "conclave access key create NAME\n"
                     + "Clients must trust both regions. \(try node.caFileAdvice())\n"
             }
         }

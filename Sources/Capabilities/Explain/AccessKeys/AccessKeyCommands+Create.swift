@@ -11,7 +11,7 @@ internal import JSON
 internal import NIOCore
 internal import TLS
 
-extension KeyCommands {
+extension AccessKeyCommands {
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "create", abstract: "Give an application its own user, grants and key, and print one token.",
@@ -49,7 +49,7 @@ extension KeyCommands {
 
         private var user: String { "the user \(name.asOneLine)" }
 
-        /// The key comes last, so that a failed run leaves none, and can be repeated.
+        /// The key comes last, so that a run that fails earlier can be repeated.
         func run() async throws {
             let patterns = try patterns(read, .read) + patterns(write, .write)
             let client = try options.client(retryPolicy: .conflicts)
@@ -58,7 +58,11 @@ extension KeyCommands {
             let keys = try await client.keys(of: name)
             let obsoleteKey = try keyToDelete(among: keys ?? [])
             guard !confirmation.isDryRun else {
-                return printPlan(createsUser: keys == nil, patterns, deleting: obsoleteKey, connection)
+                printPlan(createsUser: keys == nil, patterns, deleting: obsoleteKey, connection)
+                if keys != nil, case let rights = await rights(client), rights != [] {
+                    FileHandles.printToStandardError("The user exists already. " + rightsText(rights))
+                }
+                return
             }
             if let obsoleteKey {
                 FileHandles.printToStandardError(
@@ -75,7 +79,7 @@ extension KeyCommands {
                     SecretGrant(access: access, pattern: pattern, partition: caller.partition, account: caller.account))
                 await client.warnIfNothingMatches(pattern)
             }
-            let rights = await OtherAccess(kind: "user", name: name, revoked: nil, asking: client).sources
+            let rights = await rights(client)
             if let obsoleteKey { try await deleteKey(obsoleteKey.accessKeyId, client) }
             let profile = forSdk ? sdkProfile(connection, client.settings) : nil
             let id = try await createAndPrintKey(client, connection, profile: profile, rights: rights)
@@ -100,7 +104,7 @@ extension KeyCommands {
             if let inactive = keys.first(where: { !$0.active }) { return inactive }
             throw CommandFailure(
                 "nothing was changed, since \(user) has two active keys, which is the limit; find the one to give up "
-                    + "with 'conclave access key list \(name.asShellWord)', and revoke it")
+                    + "with 'conclave access key list \(name.asShellWord)\(ConnectionFlags().suffix)', and revoke it")
         }
 
         private func deleteKey(_ id: String, _ client: APIClient) async throws {
@@ -121,7 +125,14 @@ extension KeyCommands {
         private func createAndPrintKey(
             _ client: APIClient, _ connection: KeyConnection, profile: SDKProfile?, rights: [String]?
         ) async throws -> String {
-            let answer = try await client.iam("CreateAccessKey", ["UserName": name])
+            let answer: XMLAnswer
+            do { answer = try await client.iam("CreateAccessKey", ["UserName": name]) } catch let error as ClientFailure
+                where error.code == nil || error.isRetryable
+            {
+                throw error.withAdvice(
+                    "a key that nobody holds may exist now, so revoke any new one in: "
+                        + "conclave access key list \(name.asShellWord)\(ConnectionFlags().suffix)")
+            }
             guard let id = answer.text("AccessKeyId"), let secret = answer.secret("SecretAccessKey") else {
                 throw CommandFailure("the answer has no key; check the endpoint with 'conclave whoami'")
             }
@@ -137,7 +148,7 @@ extension KeyCommands {
             do { try await deleteKey(id, client) } catch {
                 throw CommandFailure(
                     "the new key could not be printed (\(problem)), nor deleted (\(error)); run: conclave access key revoke \(id)"
-                        + KeyCommands.connectionOptions
+                        + ConnectionFlags().suffix
                 )
             }
             throw CommandFailure("the new key could not be printed (\(problem)), so it was deleted; run this again")
@@ -162,6 +173,11 @@ extension KeyCommands {
             return buffer.withUnsafeReadableBytes { SecretBytes(copying: $0) }
         }
 
+        /// Returns nil if the caller may not list them.
+        private func rights(_ client: APIClient) async -> [String]? {
+            await OtherAccess(kind: "user", name: name, revoked: nil, asking: client).sources
+        }
+
         /// Names all rights, since an existing user may be an administrator.
         private func rightsText(_ rights: [String]?) -> String {
             guard let rights else {
@@ -170,7 +186,7 @@ extension KeyCommands {
             }
             guard !rights.isEmpty else {
                 return "It has no access to secrets yet. To give some, run: "
-                    + "conclave access grant --user \(name.asShellWord) --read PATTERN" + KeyCommands.connectionOptions
+                    + "conclave access grant --user \(name.asShellWord) --read PATTERN" + ConnectionFlags().suffix
             }
             return "It has access through:" + rights.map { "\n  " + $0.asOneLine }.joined()
         }

@@ -20,6 +20,8 @@ struct UserKey: Encodable {
     /// False if the caller may not read the last use.
     private(set) var lastUseChecked = false
 
+    static func isID(_ text: String) -> Bool { text.utf8.count == 20 && text.hasPrefix("AKIA") && text.isVisibleASCII }
+
     fileprivate init(user: String, id: String, status: String, createdAt: String) {
         self.user = user
         accessKeyId = id

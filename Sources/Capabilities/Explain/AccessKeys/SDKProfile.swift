@@ -23,7 +23,7 @@ struct SDKProfile {
             ?? " Set its ca_bundle to a file with the cluster's CA."
         return """
             Add the profile to the program's ~/.aws/config, with mode 0600.\(connection.needsSystemCAs ? "" : caStep) \
-            Select it in code and pass the endpoint there; AWS_PROFILE would also redirect the program's calls to AWS:
+            Select it in code and pass the endpoint there; with AWS_PROFILE, the program's calls for S3 would come here too:
               boto3.Session(profile_name="\(name)").client("secretsmanager", endpoint_url="\(connection.endpoints[0].url)")
             """
     }

@@ -8,7 +8,7 @@ internal import HTTPClient
 internal import SecretReader
 
 /// `conclave access key ...`: the access keys of users. The commands call IAM with the caller's own permissions.
-struct KeyCommands: AsyncParsableCommand {
+struct AccessKeyCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "key", abstract: "Create, list and revoke the access keys of applications and other users.",
         subcommands: [Create.self, List.self, Revoke.self])
@@ -49,7 +49,7 @@ struct KeyCommands: AsyncParsableCommand {
                 ["keys": keys],
                 verbatim: keys.isEmpty
                     ? "No access keys. To create one, run: conclave access key create \(user?.asShellWord ?? "NAME")"
-                        + KeyCommands.connectionOptions + "\n"
+                        + ConnectionFlags().suffix + "\n"
                     : TextTable.text(["USER", "KEY", "STATE", "AGE", "LAST USE"], rows) + "\n"
                         + LineWrapping.wrap(Self.lastUseNote))
         }
@@ -98,7 +98,8 @@ struct KeyCommands: AsyncParsableCommand {
                 """
                 Revoked the key \(id) of the user \(user.asOneLine), and ended its sessions.
                 If it has leaked, change the secrets that it has read. To see its calls, run:
-                  conclave audit search --principal \(id)\(KeyCommands.connectionOptions)
+                  conclave audit search --principal \(id) --limit 10000\(ConnectionFlags().suffix)
+                If that shows AssumeRole, search for the role too.
 
                 """)
         }
@@ -106,7 +107,7 @@ struct KeyCommands: AsyncParsableCommand {
         /// Does not quote the text, since a mistaken argument may be a secret.
         private static func validatedID(_ text: String) throws(CommandFailure) -> String {
             let id = text.trimmed
-            guard id.utf8.count == 20, id.hasPrefix("AKIA"), id.isVisibleASCII else {
+            guard UserKey.isID(id) else {
                 throw CommandFailure(
                     "that is not the ID of a user's key, which has 20 characters and begins with AKIA; "
                         + "'conclave access key list' shows the IDs")
@@ -115,18 +116,19 @@ struct KeyCommands: AsyncParsableCommand {
         }
 
         private static func readID() throws -> String {
-            let text =
+            let ids =
                 isatty(STDIN_FILENO) == 1
-                ? try HiddenPrompt.ask("Token to revoke (hidden): ")
-                : try ValueInput.read(STDIN_FILENO, named: "standard input")
-            let ids = AppToken.accessKeyIDs(in: text).sorted()
+                ? AppToken.accessKeyIDs(in: try HiddenPrompt.ask("Token to revoke (hidden): "))
+                : try LeakedTokens.accessKeyIDsOnStandardInput()
             guard let id = ids.first else {
-                throw CommandFailure("standard input has no token; give one there, or a key ID as an argument")
+                throw CommandFailure(
+                    "nothing was revoked, since standard input has no token; give one there, or a key ID as an argument"
+                )
             }
             guard ids.count == 1 else {
                 throw CommandFailure(
                     "nothing was revoked, since standard input has tokens of several keys; "
-                        + "revoke each by its ID: \(ids.joined(separator: ", "))")
+                        + "revoke each by its ID: \(ids.sorted().joined(separator: ", "))")
             }
             return try validatedID(id)
         }
@@ -138,10 +140,8 @@ struct KeyCommands: AsyncParsableCommand {
             throw CommandFailure(
                 "nothing was revoked: no user of your account at \(client.currentEndpoint(for: "iam").url) has the key "
                     + "\(id), or you lack iam:GetAccessKeyLastUsed; check your cluster and identity with "
-                    + "'conclave whoami'. For a root key, use 'conclave operator account root-key' on a node")
+                    + "'conclave whoami', or ask an administrator to revoke that ID. For a root key, use 'conclave operator account root-key' on a node"
+            )
         }
     }
-
-    /// The options with which an advised command calls the same cluster, each after a space.
-    static var connectionOptions: String { ConnectionFlags().words.map { " " + $0.asShellWord }.joined().asOneLine }
 }
