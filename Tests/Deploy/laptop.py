@@ -61,8 +61,11 @@ class Laptop:
         return output
 
     def new_user(self, name: str, rights: str) -> tuple[str, str]:
-        """Creates a user with a grant, and returns its access key."""
-        return access_key_in(self.run(f"conclave access key create {name} {rights}"))
+        """Creates a user with a grant, and returns its access key. Unlike `access key`, this works with 0.11.0."""
+        options = f"--endpoint-url $AWS_ENDPOINT_URL --user-name {name}"
+        self.run(f"aws iam create-user {options}; conclave access grant --user {name} {rights}")
+        key = json.loads(self.run(f"aws iam create-access-key {options}"))["AccessKey"]
+        return key["AccessKeyId"], key["SecretAccessKey"]
 
 
 def access_key_in(output: str) -> tuple[str, str]:
