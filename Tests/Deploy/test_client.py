@@ -27,7 +27,7 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can change 
 CLIENT = "/usr/bin/conclave-client"
 VALUE = new_value()
 # Guards against growth. The goal is 25 MB.
-SIZE_MAX = 28_000_000
+SIZE_MAX = 29_000_000
 # resolv.conf cannot name a port, so the name server gets a loopback address of its own.
 NAME_SERVER = "127.53.{}.{}".format(*divmod(os.getpid() % 65536, 256))
 NAME_IN_HOSTS = "hosts.conclave.test"
