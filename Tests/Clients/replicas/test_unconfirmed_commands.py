@@ -132,6 +132,8 @@ def no_tpm(tmp_path, monkeypatch):
     monkeypatch.setenv("TPM2OPENSSL_TCTI", f"swtpm:path={tmp_path / 'no-tpm'}")
 
 
+# With both regions running, a state takes two minutes of processor time, which other tests share.
+@pytest.mark.timeout(1800)
 @pytest.mark.parametrize("state", [QUICK_STATE, *long_cases(*(state for state in STATES if state != QUICK_STATE))])
 def test_no_command_stops_the_application_without_asking(tmp_path, state):
     problems = problems_in(state, tmp_path)
