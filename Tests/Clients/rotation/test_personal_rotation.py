@@ -146,6 +146,11 @@ def test_rotation_never_sets_a_password_that_a_writer_has_chosen(own_node, datab
         version = client.rotate_secret(SecretId=secret)["VersionId"]
         chosen = write(label, ClientRequestToken=version)
         with runner_for(own_node, database):
-            wait_for_event(own_node, secret, version, "succeeded")
+            if label == "AWSCURRENT":
+                # A moved label does not finish the rotation, so it takes another one.
+                wait_for_event(own_node, secret, version, "abandoned")
+                succeed(own_node, "secret", "rotate", secret)
+            else:
+                wait_for_event(own_node, secret, version, "succeeded")
             wait_for(lambda: rotation(own_node, secret)["State"] == "idle", 60, "the rotation's end")
         assert_replaced(chosen, current)
