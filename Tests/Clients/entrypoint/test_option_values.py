@@ -74,7 +74,8 @@ def time_options():
         kind = argument["valueName"].split("-")[-1]
         if kind in SPELLINGS:
             yield path, option, kind
-        elif option != "--short-schedules":  # A boolean.
+        # The option is a boolean. The date of an expiry counts forward, and test_secret_expires.py has its spellings.
+        elif option != "--short-schedules" and path != "secret expires":
             is_time = TIME_NAME.search(option) or TIME_HELP.search(argument.get("abstract", ""))
             assert not is_time, f"{path} {option}: name its value one of {list(SPELLINGS)}"
 

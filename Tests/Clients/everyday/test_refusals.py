@@ -36,6 +36,9 @@ REFUSED = {
     **dict.fromkeys(("access approve", "access deny", "access end"), "0123456789"),
     **dict.fromkeys(("access offboard", "sign-in end"), "a@example.org"),
     **dict.fromkeys(("sign-in grant", "sign-in revoke"), "--group g --role r"),
+    "access key create": "u",
+    "access key list": "",
+    "secret expires": "a/b never",
     "secret set": "a/b --file values.env",
     "secret export": "a/b --output out.env",
     "run": "--secret a/b -- true",
@@ -49,7 +52,8 @@ REFUSED = {
     "agent credentials": "--role-arn arn:aws:iam::123456789012:role/r",
 }
 EXEMPT = {
-    "need no right": ["login", "logout", "whoami", "sign-in profile", "connection"],
+    "need no right": ["login", "logout", "whoami", "sign-in profile", "connection", "with"],
+    "cannot tell a refusal from an unknown key": ["access key revoke"],
     "write logs, which keep the cluster's text": ["agent run", "function runner", "kubernetes test"],
     "make their own keys, or call another service": ["setup", "kubernetes bootstrap", "operator seal add kms"],
     "print the report of the other imports": ["import aws", "import vault", "import kubernetes"],
