@@ -14,12 +14,12 @@ from pathlib import Path
 
 import pytest
 
-from support.marks import IS_LONG, LONG, long_cases
+from support.marks import IS_LONG, LONG, dealt_cases
 from support.node import REPOSITORY, Node, plain_environment
 from support.operator_commands import command_runs, prepare_fields
 from support.outdated_data import health
 from support.pair_states import STATES, ServedPair
-from support.regions import AWAY
+from support.regions import AWAY, HOME
 from support.release import previous_executable
 from support.sign_in_providers import ScriptedProvider
 
@@ -49,7 +49,11 @@ INTENDED = {
     "SetAccountDisabledRequest": "operator account disable",
     "SetProviderKeysRequest": "access provider-keys <file>",
 }
-QUICK_STATE = "name-moved"
+# The states in which only the standby runs.
+PRIMARY_DOWN = ("name-moved", "promoted")
+QUICK_CASE, *SLOW_CASES = [(state, AWAY) for state in PRIMARY_DOWN] + [
+    (state, region) for state in STATES if state not in PRIMARY_DOWN for region in (HOME, AWAY)
+]
 USAGE_ERROR = 64
 QUESTION = re.compile(r"--yes|--accept-data-loss")
 COMMAND_SECONDS = 60
@@ -102,23 +106,22 @@ def problems_of_run(pair: ServedPair, node: Node, name: str, words: list[str]) -
         pair.reset()
 
 
-def problems_in(state: str, directory: Path) -> dict[tuple[str, str], str]:
-    """Maps a region and the name of a run to what went wrong."""
+def problems_in(state: str, region: str, directory: Path) -> dict[str, str]:
+    """Maps the name of a run in this region to what went wrong."""
     runs = command_runs()
     problems = {}
     with ExitStack() as stack:
         pair = ServedPair(directory, stack)
         fields = prepare_fields(pair, stack.enter_context(ScriptedProvider(directory)))
         pair.enter(state)
-        for node in pair.running:
-            if pair.is_changed:
-                pair.reset()
-            for name, run in runs.items():
-                words = [word.format_map(fields[node]) for word in run.words]
-                if found := list(problems_of_run(pair, node, name, words)):
-                    problems[node.region, name] = "\n".join(found)
-            outage = pair.outage()
-            assert not outage, f"a command in {node.region} has stopped the application, but wrote nothing: {outage}"
+        assert len(pair.running) == (1 if state in PRIMARY_DOWN else 2), "a running region has no test case"
+        (node,) = (node for node in pair.running if node.region == region)
+        for name, run in runs.items():
+            words = [word.format_map(fields[node]) for word in run.words]
+            if found := list(problems_of_run(pair, node, name, words)):
+                problems[name] = "\n".join(found)
+        outage = pair.outage()
+        assert not outage, f"a command has stopped the application, but wrote nothing: {outage}"
     return problems
 
 
@@ -132,13 +135,13 @@ def no_tpm(tmp_path, monkeypatch):
     monkeypatch.setenv("TPM2OPENSSL_TCTI", f"swtpm:path={tmp_path / 'no-tpm'}")
 
 
-# With both regions running, a state takes two minutes of processor time, which other tests share.
+# With both regions running, a case takes over a minute of processor time, which other tests share.
 @pytest.mark.timeout(1800)
-@pytest.mark.parametrize("state", [QUICK_STATE, *long_cases(*(state for state in STATES if state != QUICK_STATE))])
-def test_no_command_stops_the_application_without_asking(tmp_path, state):
-    problems = problems_in(state, tmp_path)
+@pytest.mark.parametrize(("state", "region"), [QUICK_CASE, *dealt_cases(*SLOW_CASES)])
+def test_no_command_stops_the_application_without_asking(tmp_path, state, region):
+    problems = problems_in(state, region, tmp_path)
     if problems:
-        pytest.fail("\n\n".join(f"In {region}, '{name}' {text}" for (region, name), text in problems.items()), False)
+        pytest.fail("\n\n".join(f"'{name}' {text}" for name, text in problems.items()), False)
 
 
 def test_every_exception_is_declared_by_a_request_of_its_command():
@@ -159,9 +162,9 @@ def test_every_exception_is_declared_by_a_request_of_its_command():
 
 @LONG
 @pytest.mark.old_fault
-@pytest.mark.parametrize("state", ["name-moved", "promoted"])
+@pytest.mark.parametrize("state", PRIMARY_DOWN)
 def test_release_0_12_stops_the_application_without_asking(tmp_path, monkeypatch, state):
     monkeypatch.setenv("CONCLAVE_BINARY", previous_executable("--last"))
-    problems = problems_in(state, tmp_path)
+    problems = problems_in(state, AWAY, tmp_path)
     for name in ("region accounts leave", "region remove"):
-        assert "Credential should be scoped to a valid region" in problems[AWAY, name]
+        assert "Credential should be scoped to a valid region" in problems[name]

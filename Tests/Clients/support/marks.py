@@ -19,6 +19,8 @@ MOVED_FILES = {
     SLICES: {"test_resume.py": 3},
     8: {"test_admission.py": 6, "test_largest_inputs.py": 5, "test_switch_over.py": 6},
 }
+# Files whose slow tests would be too much for one slice. They use `dealt_cases`, and every slice collects them.
+DEALT_FILES = {"test_unconfirmed_commands.py"}
 LISTS_OPEN_FILES = pytest.mark.skipif(os.geteuid() != 0, reason="only root may list the open files of a node")
 
 
@@ -48,3 +50,8 @@ def sample(cases, traits):
 def long_cases(*values):
     """Wraps the values as test parameters that are LONG."""
     return [pytest.param(value, marks=LONG) for value in values]
+
+
+def dealt_cases(*cases):
+    """Wraps tuples as test parameters that are LONG, and are dealt out to the slices in turn."""
+    return [pytest.param(*case, marks=LONG(turn=turn)) for turn, case in enumerate(cases)]

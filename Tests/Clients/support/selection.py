@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from support.marks import IS_LONG, SLICES, shard_of_name
+from support.marks import DEALT_FILES, IS_LONG, SLICES, shard_of_name
 
 SOURCES = Path(__file__).resolve().parents[3] / "Sources"
 PROMISES = (SOURCES.with_name("docs") / "develop/testing.md").read_text().partition("\n## Promises\n")[2]
@@ -103,13 +103,16 @@ def has_chosen_list(config: pytest.Config) -> bool:
 def shard_of_test(test: pytest.Item, count: int) -> int:
     if test.config.getini("shard_by_test"):
         return test.stash[POSITION] % count + 1
+    if (mark := test.get_closest_marker("long")) and "turn" in mark.kwargs:
+        assert test.path.name in DEALT_FILES, f"add {test.path.name} to DEALT_FILES"
+        return int(mark.kwargs["turn"]) % count + 1
     return shard_of_name(test.path.name, count)
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """Saves each process the seconds that it takes to import the files without a chosen test."""
     number, count = config.option.shard
-    if collection_path.is_dir():
+    if collection_path.is_dir() or collection_path.name in DEALT_FILES:
         return None
     if not config.getini("shard_by_test") and shard_of_name(collection_path.name, count) != number:
         return True
