@@ -198,6 +198,9 @@ static const ConsoleFile files[] = {
     {"drafts.js", (Text){
         #embed "pages/drafts.js" suffix(, 0)
     }},
+    {"environments/application-tabs.js", (Text){
+        #embed "pages/environments/application-tabs.js" suffix(, 0)
+    }},
     {"environments/applications.js", (Text){
         #embed "pages/environments/applications.js" suffix(, 0)
     }},

@@ -6,12 +6,13 @@ import { waitingRequests } from "../requests/waiting.js";
 import { button, openDialog, optionsToggle } from "../ui/actions.js";
 import { fill, h, windowTitle } from "../ui/dom.js";
 import { field, input, select } from "../ui/forms.js";
-import { count, heading, keepInAddress, link, quiet } from "../ui/layout.js";
+import { count, keepInAddress, quiet } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
 import { inTurns } from "../ui/turns.js";
+import { applicationHeading, applicationTabs, applicationTitle } from "./application-tabs.js";
 import { queryOf } from "./applications.js";
 import { buildRows, checkReading, checkRights, loadEntries, readSlot } from "./comparison.js";
-import { applicationName, findApplications } from "./discovery.js";
+import { findApplications } from "./discovery.js";
 import { addVariable, importDotenv } from "./editing.js";
 import { checkedFolders, chooseFolders, setTitle, splitFolders } from "./folders.js";
 import { newGrid } from "./grid.js";
@@ -71,7 +72,8 @@ export async function boardPage(askedFolders) {
   const content = h(".stack", progress, topPager, grid.element, h(".row.spread", legend, bottomPager));
   const card = h(".card.stack.environments", h(".environment-tools", controls, views, reading), failure, stagedBar, content);
   const editors = h(".row", { hidden: true }, button("Import .env", () => importDotenv(board)), button("Add variable", () => addVariable(board), { tone: "primary" }));
-  const top = heading("Folders", { above: link("All applications", "environments"), actions: editors });
+  const top = applicationHeading("Folders", editors);
+  const tabBar = h("div");
 
   const showFailure = (error) => fill(failure, problem(error));
 
@@ -107,7 +109,8 @@ export async function boardPage(askedFolders) {
       if (request !== latestLoad) return;
       const isSame = String(folders) === String(board.folders);
       Object.assign(board, loaded, { folders, labels: splitFolders(folders).labels, requests: waiting.filter(({ IsOwn }) => IsOwn) });
-      const title = applicationName(folders) ?? setTitle(folders);
+      const title = applicationTitle(folders);
+      fill(tabBar, applicationTabs(folders, "variables"));
       fill(top.querySelector("h1"), title);
       if (card.isConnected) document.title = windowTitle(title, session.region);
       editors.hidden = !board.columns.some(({ isWritable }) => isWritable);
@@ -260,5 +263,5 @@ export async function boardPage(askedFolders) {
     applications = found.applications;
     drawChooser();
   });
-  return [top, card];
+  return [top, tabBar, card];
 }

@@ -1,7 +1,8 @@
-// Routes the URLs of the Environments area: the list of applications, or folders side by side.
+// Routes the URLs of the Environments area: the list of applications, or one application's tabs.
 
 import { matches, searchable } from "../access/search.js";
 import { draftAddress } from "../drafts.js";
+import { load } from "../frame.js";
 import { button, say } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { asFolder } from "../ui/folders.js";
@@ -9,7 +10,7 @@ import { address, asked, count, heading, link, quiet } from "../ui/layout.js";
 import { applicationCard, noApplicationsCard, queryOf } from "./applications.js";
 import { boardPage } from "./board.js";
 import { findApplications, foldersNear } from "./discovery.js";
-import { chooseFolders } from "./folders.js";
+import { checkedFolders, chooseFolders } from "./folders.js";
 
 const PAGE_SIZE = 60;
 
@@ -49,8 +50,10 @@ export function comparePage() {
   return redirect(left && right ? queryOf([left, right]) : { near: left || right });
 }
 
-export async function environmentsPage() {
+export async function environmentsPage(tab) {
   const { folders, near = "" } = asked();
+  if (folders && tab === "history") return (await load("environments/history.js")).historyPage(checkedFolders(folders.split(" ")));
+  if (folders && tab === "access") return (await load("environments/access.js")).accessPage(checkedFolders(folders.split(" ")));
   // Only one page has staged changes, so that a second one cannot hide or replace them.
   const staged = draftAddress(".environments[data-unsaved]");
   if (staged) say("You have staged changes here. They stay if you choose other folders.");
