@@ -522,6 +522,9 @@ static const ConsoleFile files[] = {
     {"ui/turns.js", (Text){
         #embed "pages/ui/turns.js" suffix(, 0)
     }},
+    {"ui/white-space.js", (Text){
+        #embed "pages/ui/white-space.js" suffix(, 0)
+    }},
     {0},
 };
 

@@ -2,13 +2,14 @@
 // `board` is the page's state; board.js describes it.
 
 import { dotenvEditor, layoutChooser, variablesOf } from "../secrets/dotenv-editor.js";
-import { plainEditor, textEditor, valueEditor } from "../secrets/value-editor.js";
+import { base64Editor, textEditor, valueEditor } from "../secrets/value-editor.js";
 import { button, openDialog, say, tell } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { field, form, input, select, submitButton, textarea } from "../ui/forms.js";
 import { count, link, quiet, table } from "../ui/layout.js";
 import { submitByEnter } from "../ui/pairs.js";
 import { inTurns } from "../ui/turns.js";
+import { valueField } from "../ui/white-space.js";
 import { DOTENV_ORIGIN, newChange, stage } from "./changes.js";
 import { checkReading, checkRights, readSlot } from "./comparison.js";
 import { importedMembers, membersOf, partOf, partsOf, WHOLE } from "./values.js";
@@ -69,10 +70,10 @@ export async function editCell(board, row, column) {
   const change = await beginChange(board, cell.slot);
   const old = partOf(change.value, cell.key) ?? { text: "" };
   const isObject = cell.key === WHOLE && membersOf(old);
-  const editor = old.isBinary ? plainEditor(old.text, "Value in Base64") : isObject ? valueEditor(old.text, { isMasked: true }) : textEditor(old.text);
+  const editor = old.isBinary ? base64Editor(old.text) : isObject ? valueEditor(old.text, { isMasked: true }) : textEditor(old.text);
 
   async function submit() {
-    const text = old.isBinary ? editor.read().replace(/\s/g, "") : editor.read();
+    const text = editor.read();
     if (!text && cell.key === WHOLE) throw new Error("The value is empty. Enter the secret's value.");
     if (old.isBinary && (text.length % 4 || !/^[A-Za-z\d+/]+={0,2}$/.test(text))) throw new Error("The value is not Base64.");
     await stage(board.changes, change, new Map([[cell.key, { text, isBinary: old.isBinary, isJSON: old.isJSON }]]));
@@ -118,7 +119,7 @@ export function addVariable(board) {
     return board.showStaged;
   }
 
-  const values = writableColumns(board).map((column) => field(`Value in ${board.folders[column]}`, areas[column]));
+  const values = writableColumns(board).map((column) => valueField(`Value in ${board.folders[column]}`, areas[column], undefined, `the value for ${board.folders[column]}`));
   const hint = "For a member of a JSON secret, write SECRET#member. A folder whose value you leave empty is skipped.";
   stagingDialog(board, "Add a variable", [field("Name", name, hint), values], submit);
 }

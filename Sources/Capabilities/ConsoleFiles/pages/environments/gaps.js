@@ -7,6 +7,7 @@ import { breakable, fill, h } from "../ui/dom.js";
 import { checkbox, checkField, field, textarea, typeInto } from "../ui/forms.js";
 import { count, quiet } from "../ui/layout.js";
 import { submitByEnter } from "../ui/pairs.js";
+import { whiteSpaceWarning } from "../ui/white-space.js";
 import { stage } from "./changes.js";
 import { buildRows, hasValue } from "./comparison.js";
 import { fillMissing, mayBeCredential, sharingNotice } from "./copying.js";
@@ -109,7 +110,12 @@ function askForValues(board, gaps, from, to) {
     const comparer = button("Compare first", compare, options);
     const generate = passwords.button((/** @type {string} */ text) => typeInto(area, text), nameOf(row));
     const isUnread = row.cells[from].state === "unread";
-    const line = h(".new-value", field(breakable(nameOf(row)), area, undefined), isUnread ? comparer : generate);
+    const line = h(
+      ".new-value",
+      field(breakable(nameOf(row)), area, undefined),
+      isUnread ? comparer : generate,
+      whiteSpaceWarning(area, nameOf(row)),
+    );
     return line;
   }
 

@@ -8,7 +8,7 @@ import { needs } from "../secrets/needs.js";
 import { button, copy, say } from "../ui/actions.js";
 import { breakable, fill, h } from "../ui/dom.js";
 import { icon, iconButton } from "../ui/icons.js";
-import { badge, count, link } from "../ui/layout.js";
+import { address, badge, count, link } from "../ui/layout.js";
 import { hiddenValue, revealer } from "../ui/reveal.js";
 import { environmentLabel } from "./applications.js";
 import { unstage } from "./changes.js";
@@ -22,6 +22,10 @@ import { WHOLE } from "./values.js";
 const MASK_LENGTH = 8;
 
 const rowName = ({ entry, key }) => (key === WHOLE ? entry.name : `${entry.name}#${key}`);
+/** The cells of a row whose secrets have a page that the caller may open. */
+const linkedCells = (row) => (row.key === WHOLE ? row.cells.filter(({ slot }) => slot.secret) : []);
+/** Links to a secret's page, which shows no value until asked. */
+const secretLink = (selector, { slot }, attributes, content) => h(selector, { href: address("secrets", slot.name), title: `Open ${slot.name}`, ...attributes }, content);
 /** A locked cell has no visible text, since the column's head says it. */
 const locked = (text, reason) => h("span.locked", { title: reason }, icon("lock"), h("span.unseen", `${text}. ${reason}`));
 
@@ -125,7 +129,10 @@ export function newGrid(board) {
     const shown = hasValue(cell) && revealerOf(cell);
     const copier = shown && iconButton("copy", "Copy", () => copy(read(cell).then((part) => part.text)), { of: cellName(cell) });
     const content = shown ? [letter(row, cell), shown.place] : LABELS[cell.state](cell);
-    const buttons = h(".icon-buttons", rotationButton(row, cell), shown && shown.toggle, copier, changeButtons(row, column), requestControl(board, cell));
+    // The row's name links to only one secret.
+    const linked = linkedCells(row);
+    const opener = linked.length > 1 && linked.includes(cell) && secretLink("a.icon-button", cell, { "aria-label": `Open ${cell.slot.name}` }, icon("open"));
+    const buttons = h(".icon-buttons", opener, rotationButton(row, cell), shown && shown.toggle, copier, changeButtons(row, column), requestControl(board, cell));
     const classes = [cell.isStaged && "staged", cell.slot.isProduction && "in-production", closedColumns[column] && "closed"].filter(Boolean);
     return h(["td", ...classes].join("."), { "data-label": board.labels[column] }, h(".cell", h(".cell-value", content, marks(cell)), buttons));
   }
@@ -149,7 +156,8 @@ export function newGrid(board) {
 
   function tableRow(row, text) {
     const name = row.key === WHOLE ? row.entry.name || "(the folder's own name)" : row.key;
-    const label = h("span", row.key !== WHOLE && h("span.unseen", `${row.entry.name} `), marked(name, text));
+    const [first] = linkedCells(row);
+    const label = first ? secretLink("a", first, {}, marked(name, text)) : h("span", row.key !== WHOLE && h("span.unseen", `${row.entry.name} `), marked(name, text));
     const all = row.cells.some(hasValue) && iconButton("reveal", "Reveal or hide the row", () => revealRow(row), { of: rowName(row) });
     const title = h(".cell-value", label, row.members?.length > 0 && h("small", row.isLogin ? "login" : count(row.members.length, "member")));
     return h(

@@ -9,7 +9,8 @@ import { iconButton } from "../ui/icons.js";
 import { badge, count, inPages, quiet } from "../ui/layout.js";
 import { revealer } from "../ui/reveal.js";
 import { inTurns } from "../ui/turns.js";
-import { originOf, save, unstage } from "./changes.js";
+import { strayWhiteSpace, trimNotice } from "../ui/white-space.js";
+import { originOf, save, stage, unstage } from "./changes.js";
 import { membersOf, WHOLE } from "./values.js";
 
 const PAGE_SIZE = 50;
@@ -61,6 +62,15 @@ function warnings(change) {
   ].filter(Boolean);
 }
 
+/** Warns of each new part with white space around it, wherever the part came from. */
+function whiteSpaceNotices(change, trim) {
+  return [...change.edits].map(([key, { after }]) => {
+    const fault = after && !after.isBinary && !after.isJSON && strayWhiteSpace(after.text);
+    const [subject, of] = key === WHOLE ? ["The value", change.name] : [`“${key}”`, `${change.name}#${key}`];
+    return fault && trimNotice(`${subject} ${fault}, which is stored too.`, () => trim(change, key), of);
+  });
+}
+
 function editLine(change, key, { before, after }, discard) {
   const of = key === WHOLE ? change.name : `${change.name}#${key}`;
   const side = (label, part) => part && h("div", h("small", label), valueText(part));
@@ -85,6 +95,17 @@ export async function review(changes, onChange, note) {
 
   async function discard(change, keys) {
     await unstage(changes, change.name, keys);
+    await afterEdit();
+  }
+
+  async function trim(change, key) {
+    const text = change.edits.get(key).after.text.trim();
+    if (!text && key === WHOLE) return discard(change, [key]);
+    await stage(changes, change, new Map([[key, { text }]]), originOf(change, key));
+    await afterEdit();
+  }
+
+  async function afterEdit() {
     if (changes.size) await draw();
     else dialog.close();
     await onChange(0);
@@ -107,6 +128,7 @@ export async function review(changes, onChange, note) {
       !change.edits.has(WHOLE) && h("strong", breakable(change.name)),
       [...change.edits].sort(([, one], [, other]) => !one.before - !other.before).map(([key, edit]) => editLine(change, key, edit, discard)),
       warnings(change).map((text) => h("p.notice.warn", text)),
+      whiteSpaceNotices(change, trim),
       change.error && failure(change),
     );
 

@@ -4,8 +4,11 @@ import { button } from "../ui/actions.js";
 import { fill, h, newID, notice } from "../ui/dom.js";
 import { field, textarea, typeInto } from "../ui/forms.js";
 import { count } from "../ui/layout.js";
+import { strayWhiteSpace, trimNotice } from "../ui/white-space.js";
 import { readDotenv, textOfFile } from "./dotenv.js";
 import { isSameValue, parsed, toPairs, withPairs } from "./members.js";
+
+const PADDED_NAMED = 5;
 
 /**
  * Merges variables into pairs. A non-string member, such as a number, keeps its JSON type if the new value parses as
@@ -31,8 +34,30 @@ export function dotenvEditor(text, hint) {
   const untouched = area.value;
   const chooser = h("input", { type: "file", hidden: true, onchange: load });
 
+  /** The values, as the file has them, that the user has chosen to trim. */
+  const trimmed = new Set();
+
+  function readFile() {
+    const file = readDotenv(area.value);
+    for (const [name, value] of file.variables) if (trimmed.has(value)) file.variables.set(name, value.trim());
+    return file;
+  }
+
+  /** Quotes keep white space in a value, which is easy to miss in a long file. */
+  function whiteSpaceNotice(variables) {
+    const padded = [...variables].filter(([, value]) => strayWhiteSpace(value));
+    const trim = () => {
+      for (const [, value] of padded) trimmed.add(value);
+      area.focus();
+      report();
+    };
+    const sentences = padded.slice(0, PADDED_NAMED).map(([name, value]) => `${name} ${strayWhiteSpace(value)}.`);
+    const more = padded.length > PADDED_NAMED ? ` So do ${padded.length - PADDED_NAMED} more.` : "";
+    return padded.length > 0 && trimNotice(`${sentences.join(" ")}${more} The white space is stored too.`, trim, "these values");
+  }
+
   function report() {
-    const { variables, problems, warnings } = readDotenv(area.value);
+    const { variables, problems, warnings } = readFile();
     const lines = (texts) => texts.map((each) => h("p", each));
     if (problems.length) return fill(status, notice("bad", "This file cannot be read.", lines(problems)));
     const after = merged(pairs ?? [], variables);
@@ -40,7 +65,7 @@ export function dotenvEditor(text, hint) {
     const notes = [...(replaced.length ? [`The file replaces the value of ${replaced.join(", ")}.`] : []), ...warnings];
     if (untouched) notes.unshift("The value that you had is read as a .env file. Of its text, only the variables are saved, as JSON.");
     const isShown = variables.size > 0 || notes.length > 0;
-    fill(status, isShown && notice(notes.length ? "warn" : "", `Found ${count(variables.size, "variable")}.`, lines(notes)));
+    fill(status, isShown && notice(notes.length ? "warn" : "", `Found ${count(variables.size, "variable")}.`, lines(notes)), whiteSpaceNotice(variables));
   }
 
   async function load() {
@@ -57,7 +82,7 @@ export function dotenvEditor(text, hint) {
   function read(isLeaving) {
     // When switching editors, return unedited text as is, since a password may look like a variable or a comment.
     if (isLeaving && area.value === untouched) return text;
-    const { variables, problems } = readDotenv(area.value);
+    const { variables, problems } = readFile();
     if (problems.length) throw new Error(`The .env file cannot be read. ${problems[0]}`);
     return withPairs(text, merged(pairs ?? [], variables));
   }

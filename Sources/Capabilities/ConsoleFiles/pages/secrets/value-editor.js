@@ -6,6 +6,7 @@ import { switcher } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { field, textarea, typeInto, withLineEnds } from "../ui/forms.js";
 import { pairsEditor } from "../ui/pairs.js";
+import { valueField, whiteSpaceWarning } from "../ui/white-space.js";
 import { dotenvEditor } from "./dotenv-editor.js";
 import { generator } from "./generator.js";
 import { isSameValue, toPairs, withPairs } from "./members.js";
@@ -27,7 +28,7 @@ function rowsEditor(text, passwords, masked) {
       row.isJSON = false;
       typeInto(cell, password);
     }, `a value for ${of}`);
-  const editor = pairsEditor("row", rows, generate);
+  const editor = pairsEditor("row", rows, (row, cell, of) => [generate(row, cell, of), whiteSpaceWarning(cell, `the value of ${of}`)]);
 
   function read() {
     const [first, second] = editor.filled();
@@ -39,9 +40,15 @@ function rowsEditor(text, passwords, masked) {
   return { element: h(".stack.value-rows", h("small", hint, " You can paste a .env file into an empty key."), editor.element), read };
 }
 
-export function plainEditor(text, label = "Value") {
+export function plainEditor(text) {
   const area = textarea({ rows: 6, value: text });
-  return { element: field(label, area), area, read: () => withLineEnds(area.value, text) };
+  return { element: valueField("Value", area), area, read: () => withLineEnds(area.value, text) };
+}
+
+/** White space means nothing in Base64, so this editor drops it without a warning. */
+export function base64Editor(text) {
+  const area = textarea({ rows: 6, value: text });
+  return { element: field("Value in Base64", area), read: () => area.value.replace(/\s/g, "") };
 }
 
 /**

@@ -6,7 +6,7 @@ import { h, notice } from "../ui/dom.js";
 import { address, card, quiet } from "../ui/layout.js";
 import { parsed } from "./members.js";
 import { needs } from "./needs.js";
-import { plainEditor, valueEditor } from "./value-editor.js";
+import { base64Editor, valueEditor } from "./value-editor.js";
 import { valueView } from "./value-view.js";
 
 export const currentVersion = (secret) => Object.entries(secret.VersionIdsToStages ?? {}).find(([, labels]) => labels.includes("AWSCURRENT"))?.[0];
@@ -48,7 +48,7 @@ const latestVersion = async (secret, described) => (described ? currentVersion(d
 async function edit(secret) {
   // The secret may have no value yet, and the caller may be allowed to write it but not read it.
   const old = await unless("ResourceNotFound", ifAllowed(fetchValue(secret)));
-  const editor = old?.isBinary ? plainEditor(old.text, "Value in Base64") : valueEditor(old?.text ?? "", { isMasked: true });
+  const editor = old?.isBinary ? base64Editor(old.text) : valueEditor(old?.text ?? "", { isMasked: true });
   // Remember every request token: an attempt without a response may still have been stored, and its token can be reused
   // only for the same text.
   const tokens = [];
@@ -60,7 +60,7 @@ async function edit(secret) {
       throw new Error("The old value is JSON, and this one is not. Fix the value, or save again to store it as it is.");
     }
     const text = editor.read();
-    const value = old?.isBinary ? { SecretBinary: text.replace(/\s/g, "") } : { SecretString: text };
+    const value = old?.isBinary ? { SecretBinary: text } : { SecretString: text };
     const described = await ifAllowed(secrets("DescribeSecret", { SecretId: secret.ARN }));
     if (old && ![old.version, ...tokens].includes(await latestVersion(secret, described))) {
       throw new Error("The secret's value has changed since you began. Cancel, and edit the new value.");
