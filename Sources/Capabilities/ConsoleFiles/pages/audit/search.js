@@ -29,8 +29,12 @@ export function inTurn(call) {
 /** Formats milliseconds since 1970 as RFC 3339, in whole seconds. */
 export const timeText = (milliseconds) => (milliseconds === undefined ? undefined : new Date(milliseconds).toISOString().replace(/\.\d+/, ""));
 
-/** Returns a search that uses SearchAuditRecords. `filters` are members of its request. */
-export function searchBy(filters) {
+/** The node takes only names and patterns. As in `conclave audit search`, `shop/` stands for `shop/*`. */
+const folderAsPattern = (text) => (text.endsWith("/") ? `${text}*` : text);
+
+/** Returns a search that uses SearchAuditRecords. `filters` are members of its request; a secret may also be a folder. */
+export function searchBy({ secret, secrets, ...others }) {
+  const filters = { ...others, secret: secret && folderAsPattern(secret), secrets: secrets?.map(folderAsPattern) };
   return async (limit, token, more) => {
     const page = await inTurn(() => conclave("SearchAuditRecords", { ...filters, ...more, limit, next_token: token }));
     return {
