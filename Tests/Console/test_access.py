@@ -58,7 +58,7 @@ def test_new_user_gets_a_policy_and_an_access_key(console, node, sm, iam, name):
         console.page.keyboard.press("Escape")
     console.press("Copy secret", "Close")
     key = {"SecretAccessKey": console.page.evaluate("() => navigator.clipboard.readText()")}
-    key_id = key["AccessKeyId"] = console.row("Never").locator("code").inner_text()
+    key_id = key["AccessKeyId"] = console.row("None recorded").locator("code").inner_text()
     client = client_with_credentials(node, key)
     assert client.get_secret_value(SecretId=name)["SecretString"] == "read"
     console.press(f"Deactivate {key_id}", "Deactivate")
@@ -156,7 +156,7 @@ def test_user_list_searches_substrings_and_loads_details_only_for_the_visible_pa
     assert sum("Action=ListAccessKeys" in (request.post_data or "") for request in console.requests) == 20
     console.enter("Search users", names[21][3:])
     console.assert_rows([names[21], f"team-{name}"])
-    expect(console.row(names[21])).to_contain_text("New, inactiveNever")
+    expect(console.row(names[21])).to_contain_text("New, inactiveNone recorded")
     assert re.search(r"#/access/users\?search=[0-9a-f]{8}$", console.page.url)
     console.enter("Search users", MARKUP)
     console.assert_text("No user matches.")

@@ -30,6 +30,7 @@ pytestmark = pytest.mark.about("secrets", "parameterstore", "signin")
 PAGES = REPOSITORY / "Sources/Capabilities/ConsoleFiles/pages"
 # The test that runs each file's snippets. It finds them on the page, so a new language or dialog needs no entry.
 SNIPPET_TESTS = {
+    "access/token-result.js": "test_commands_of_a_new_token",
     "cluster/commands.js": "test_commands_of_the_cluster_page",
     "cluster/findings.js": "test_fixes_of_findings",
     "overview/overview.js": "test_login_leaves_the_profile_for_aws_alone",
@@ -40,7 +41,7 @@ SNIPPET_TESTS = {
     "secrets/usage.js": "test_use_this_secret",
 }
 # These files offer data to copy, and no code.
-DATA_FILES = {"audit/matches.js", "keys/key.js", "secrets/create.js"}
+DATA_FILES = {"audit/matches.js", "environments/access.js", "keys/key.js", "secrets/create.js"}
 AWS_CONFIG = "[default]\nregion = ap-south-1\n"
 AWS_CREDENTIALS = "[default]\naws_access_key_id = AKIAIOSFODNN7EXAMPLE\naws_secret_access_key = not-for-conclave\n"
 # AWS's SDK for JavaScript is only on npm, which the tests do not use. This module connects with Node's own TLS, as
@@ -93,7 +94,7 @@ class Workstation(Laptop):
         return folder
 
     def paste(self, script, folder=None, typed="", **variables):
-        assert script.startswith(("conclave ", "sudo conclave ")), script
+        assert script.startswith(("conclave ", "sudo conclave ", "CONCLAVE_APP_TOKEN=")), script
         done = subprocess.run(
             ["sh", "-ec", script],
             cwd=folder or self.new_folder(),
@@ -241,6 +242,27 @@ def test_use_this_secret(laptop, console, node):
                 assert value in read_as_external_secrets(node, code)
             else:
                 assert value in laptop.run_snippet(code, note, laptop.new_folder(), "secret"), code
+
+
+@LONG
+def test_commands_of_a_new_token(laptop, console, node):
+    value = new_value()
+    node.client().create_secret(Name="prod/shop/API_KEY", SecretString=value)
+    node.client().create_secret(Name="prod/shop", SecretString=json.dumps({"PORT": "8080"}))
+    variables = [f"API_KEY={value}", "PORT=8080"]
+    for page, label, expected in (
+        ("#/environments/access?folders=prod/shop/", "Create token for prod/shop/", variables),
+        ("#/access/users/shop-prod", "Create token", ["user/shop-prod"]),
+    ):
+        console.visit(page)
+        console.press(label, "Create token", "Copy token")
+        token = console.clipboard()
+        console.expand("Try it in a terminal")
+        plain, prompting = shown(console).all_inner_texts()
+        assert token.split(".")[2] not in plain + prompting
+        for output in laptop.paste(plain, CONCLAVE_APP_TOKEN=token), laptop.paste(prompting, typed=f"{token}\n"):
+            assert all(text in output for text in expected) and token not in output
+        console.press("Close")
 
 
 @LONG

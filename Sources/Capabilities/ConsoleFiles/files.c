@@ -15,6 +15,12 @@ static const ConsoleFile files[] = {
     {"access/access.css", (Text){
         #embed "pages/access/access.css" suffix(, 0)
     }},
+    {"access/app-token.js", (Text){
+        #embed "pages/access/app-token.js" suffix(, 0)
+    }},
+    {"access/folder-readers.js", (Text){
+        #embed "pages/access/folder-readers.js" suffix(, 0)
+    }},
     {"access/grant-iam.js", (Text){
         #embed "pages/access/grant-iam.js" suffix(, 0)
     }},
@@ -35,6 +41,9 @@ static const ConsoleFile files[] = {
     }},
     {"access/json.js", (Text){
         #embed "pages/access/json.js" suffix(, 0)
+    }},
+    {"access/key-revocation.js", (Text){
+        #embed "pages/access/key-revocation.js" suffix(, 0)
     }},
     {"access/lists.js", (Text){
         #embed "pages/access/lists.js" suffix(, 0)
@@ -63,6 +72,9 @@ static const ConsoleFile files[] = {
     {"access/policy-text.js", (Text){
         #embed "pages/access/policy-text.js" suffix(, 0)
     }},
+    {"access/reader-tables.js", (Text){
+        #embed "pages/access/reader-tables.js" suffix(, 0)
+    }},
     {"access/search.js", (Text){
         #embed "pages/access/search.js" suffix(, 0)
     }},
@@ -74,6 +86,18 @@ static const ConsoleFile files[] = {
     }},
     {"access/terms.js", (Text){
         #embed "pages/access/terms.js" suffix(, 0)
+    }},
+    {"access/token-creation.js", (Text){
+        #embed "pages/access/token-creation.js" suffix(, 0)
+    }},
+    {"access/token-dialog.js", (Text){
+        #embed "pages/access/token-dialog.js" suffix(, 0)
+    }},
+    {"access/token-result.js", (Text){
+        #embed "pages/access/token-result.js" suffix(, 0)
+    }},
+    {"access/user-rights.js", (Text){
+        #embed "pages/access/user-rights.js" suffix(, 0)
     }},
     {"access/users.js", (Text){
         #embed "pages/access/users.js" suffix(, 0)
@@ -147,6 +171,36 @@ static const ConsoleFile files[] = {
     {"audit/period.js", (Text){
         #embed "pages/audit/period.js" suffix(, 0)
     }},
+    {"audit/phrases/conclave.js", (Text){
+        #embed "pages/audit/phrases/conclave.js" suffix(, 0)
+    }},
+    {"audit/phrases/events.js", (Text){
+        #embed "pages/audit/phrases/events.js" suffix(, 0)
+    }},
+    {"audit/phrases/facts.js", (Text){
+        #embed "pages/audit/phrases/facts.js" suffix(, 0)
+    }},
+    {"audit/phrases/functions.js", (Text){
+        #embed "pages/audit/phrases/functions.js" suffix(, 0)
+    }},
+    {"audit/phrases/identities.js", (Text){
+        #embed "pages/audit/phrases/identities.js" suffix(, 0)
+    }},
+    {"audit/phrases/keys.js", (Text){
+        #embed "pages/audit/phrases/keys.js" suffix(, 0)
+    }},
+    {"audit/phrases/phrases.js", (Text){
+        #embed "pages/audit/phrases/phrases.js" suffix(, 0)
+    }},
+    {"audit/phrases/placeholders.js", (Text){
+        #embed "pages/audit/phrases/placeholders.js" suffix(, 0)
+    }},
+    {"audit/phrases/secrets.js", (Text){
+        #embed "pages/audit/phrases/secrets.js" suffix(, 0)
+    }},
+    {"audit/phrases/verbs.js", (Text){
+        #embed "pages/audit/phrases/verbs.js" suffix(, 0)
+    }},
     {"audit/recent.js", (Text){
         #embed "pages/audit/recent.js" suffix(, 0)
     }},
@@ -198,6 +252,9 @@ static const ConsoleFile files[] = {
     {"drafts.js", (Text){
         #embed "pages/drafts.js" suffix(, 0)
     }},
+    {"environments/access.js", (Text){
+        #embed "pages/environments/access.js" suffix(, 0)
+    }},
     {"environments/application-tabs.js", (Text){
         #embed "pages/environments/application-tabs.js" suffix(, 0)
     }},
@@ -216,6 +273,9 @@ static const ConsoleFile files[] = {
     {"environments/copying.js", (Text){
         #embed "pages/environments/copying.js" suffix(, 0)
     }},
+    {"environments/creation-rights.js", (Text){
+        #embed "pages/environments/creation-rights.js" suffix(, 0)
+    }},
     {"environments/credentials.js", (Text){
         #embed "pages/environments/credentials.js" suffix(, 0)
     }},
@@ -231,6 +291,9 @@ static const ConsoleFile files[] = {
     {"environments/environments.js", (Text){
         #embed "pages/environments/environments.js" suffix(, 0)
     }},
+    {"environments/first-variables.js", (Text){
+        #embed "pages/environments/first-variables.js" suffix(, 0)
+    }},
     {"environments/folders.js", (Text){
         #embed "pages/environments/folders.js" suffix(, 0)
     }},
@@ -240,8 +303,29 @@ static const ConsoleFile files[] = {
     {"environments/grid.js", (Text){
         #embed "pages/environments/grid.js" suffix(, 0)
     }},
+    {"environments/history-feed.js", (Text){
+        #embed "pages/environments/history-feed.js" suffix(, 0)
+    }},
+    {"environments/history-replay.js", (Text){
+        #embed "pages/environments/history-replay.js" suffix(, 0)
+    }},
+    {"environments/history.js", (Text){
+        #embed "pages/environments/history.js" suffix(, 0)
+    }},
     {"environments/locks.js", (Text){
         #embed "pages/environments/locks.js" suffix(, 0)
+    }},
+    {"environments/naming.js", (Text){
+        #embed "pages/environments/naming.js" suffix(, 0)
+    }},
+    {"environments/new-application.js", (Text){
+        #embed "pages/environments/new-application.js" suffix(, 0)
+    }},
+    {"environments/new-environment.js", (Text){
+        #embed "pages/environments/new-environment.js" suffix(, 0)
+    }},
+    {"environments/next-steps.js", (Text){
+        #embed "pages/environments/next-steps.js" suffix(, 0)
     }},
     {"environments/reading.js", (Text){
         #embed "pages/environments/reading.js" suffix(, 0)
@@ -251,6 +335,9 @@ static const ConsoleFile files[] = {
     }},
     {"environments/stages.js", (Text){
         #embed "pages/environments/stages.js" suffix(, 0)
+    }},
+    {"environments/take-back.js", (Text){
+        #embed "pages/environments/take-back.js" suffix(, 0)
     }},
     {"environments/values.js", (Text){
         #embed "pages/environments/values.js" suffix(, 0)
@@ -335,6 +422,9 @@ static const ConsoleFile files[] = {
     }},
     {"requests/own-access.js", (Text){
         #embed "pages/requests/own-access.js" suffix(, 0)
+    }},
+    {"requests/patterns.js", (Text){
+        #embed "pages/requests/patterns.js" suffix(, 0)
     }},
     {"requests/request-form.js", (Text){
         #embed "pages/requests/request-form.js" suffix(, 0)

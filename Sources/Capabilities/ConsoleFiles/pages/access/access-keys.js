@@ -1,19 +1,23 @@
 // The access keys of a user.
 
 import { now } from "../api/node.js";
+import { missingRight } from "../api/rights.js";
 import { all, iam, ifAllowed } from "../api/services.js";
 import { ask, button, changeButton, changed, copy, showOnce } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { ago, badge, card, count, facts, rowActions, table, time } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
 import { hiddenValue, revealer } from "../ui/reveal.js";
+import { revokeKeyButton } from "./key-revocation.js";
+import { askForToken } from "./token-dialog.js";
 
 /** The age in days at which security audits usually require a key to be replaced. */
 const OLD_DAYS = 90;
 
 /** Returns the user's access keys, each with `AccessKeyLastUsed` if the caller may read it. */
-export async function keysOf(UserName) {
-  const withUse = async (key) => ({ ...key, ...(await ifAllowed(iam("GetAccessKeyLastUsed", { AccessKeyId: key.AccessKeyId }))) });
+export async function keysOf(UserName, arn) {
+  const maySeeUse = !(await missingRight(["iam:GetAccessKeyLastUsed", arn]));
+  const withUse = async (key) => ({ ...key, ...(maySeeUse && (await ifAllowed(iam("GetAccessKeyLastUsed", { AccessKeyId: key.AccessKeyId })))) });
   return Promise.all((await all(iam, "ListAccessKeys", "AccessKeyMetadata", { UserName })).map(withUse));
 }
 
@@ -31,27 +35,31 @@ export async function accessKeysCard({ name, arn }) {
     "Last used": lastUse,
     Actions: (key) => actions(key, arn),
   };
-  const list = await attempt(async () => table(await keysOf(name), columns, "No access keys. A user needs one to sign in or to call the API."));
-  return card("Access keys", button("Create access key", () => create(name), { needs: ["iam:CreateAccessKey", arn] }), list);
+  const list = await attempt(async () => table(await keysOf(name, arn), columns, "No access keys. A user needs one to sign in or to call the API."));
+  const createToken = () => askForToken({ subject: name, user: name, isUserFixed: true, patterns: [], sources: [] });
+  const buttons = [
+    button("Create token", createToken, { needs: [["iam:CreateAccessKey", arn], ["iam:ListAccessKeys", arn]] }),
+    button("Create access key", () => create(name), { needs: ["iam:CreateAccessKey", arn] }),
+  ];
+  return card("Access keys", buttons, list, h("small", "A token is an access key with this cluster's address, for the conclave command. An AWS SDK needs the plain key."));
 }
 
-function lastUse({ AccessKeyLastUsed: use }) {
+export function lastUse({ AccessKeyLastUsed: use }) {
   if (!use) return "You may not see this";
-  return use.LastUsedDate ? [time(use.LastUsedDate), h("small", `${use.ServiceName} in ${use.Region}`)] : "Never";
+  return use.LastUsedDate ? [time(use.LastUsedDate), h("small", `${use.ServiceName} in ${use.Region}`)] : "None recorded";
 }
 
 function actions({ UserName, AccessKeyId, Status }, arn) {
   const options = (action) => ({ of: AccessKeyId, needs: [`iam:${action}`, arn] });
-  const setStatus = (status) => iam("UpdateAccessKey", { UserName, AccessKeyId, Status: status });
-  const ending = (label, action, change, done) => {
-    const content = h("p", "Calls signed with this key are refused at once, and the key's sessions end.");
-    return button(label, () => ask({ title: `${label} ${AccessKeyId}?`, content, label, tone: "bad", change, done }), options(action));
-  };
+  const activate = () => iam("UpdateAccessKey", { UserName, AccessKeyId, Status: "Active" });
+  const content = h("p", "Calls signed with this key are refused at once, and the key's sessions end.");
+  const change = () => iam("DeleteAccessKey", { UserName, AccessKeyId });
+  const deletion = { title: `Delete ${AccessKeyId}?`, content, label: "Delete", tone: "bad", change, done: "The key is deleted." };
   return rowActions(
     Status === "Active"
-      ? ending("Deactivate", "UpdateAccessKey", () => setStatus("Inactive"), "The key is switched off.")
-      : changeButton("Activate", () => setStatus("Active"), "The key is switched on.", options("UpdateAccessKey")),
-    ending("Delete", "DeleteAccessKey", () => iam("DeleteAccessKey", { UserName, AccessKeyId }), "The key is deleted."),
+      ? revokeKeyButton("Deactivate", { UserName, AccessKeyId }, arn)
+      : changeButton("Activate", activate, "The key is switched on.", options("UpdateAccessKey")),
+    button("Delete", () => ask(deletion), options("DeleteAccessKey")),
   );
 }
 

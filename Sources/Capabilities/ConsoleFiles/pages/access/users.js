@@ -35,7 +35,7 @@ function lastUseCell({ keys: { value } }) {
   if (!value) return faint("Unknown");
   if (value.some((key) => !key.AccessKeyLastUsed)) return faint("Needs iam:GetAccessKeyLastUsed");
   const last = value.map((key) => key.AccessKeyLastUsed.LastUsedDate).filter(Boolean).sort().at(-1);
-  return last ? ago(last) : faint(value.length ? "Never" : "No keys");
+  return last ? ago(last) : faint(value.length ? "None recorded" : "No keys");
 }
 
 const COLUMNS = {
@@ -49,7 +49,7 @@ const COLUMNS = {
 async function withDetails(user) {
   const { UserName, Arn } = user;
   const groups = answerTo("iam:ListGroupsForUser", Arn, () => all(iam, "ListGroupsForUser", "Groups", { UserName }));
-  const keys = answerTo("iam:ListAccessKeys", Arn, () => keysOf(UserName));
+  const keys = answerTo("iam:ListAccessKeys", Arn, () => keysOf(UserName, Arn));
   return { ...user, groups: await groups, keys: await keys };
 }
 
@@ -59,7 +59,7 @@ export function usersTable() {
   const detailed = (user) => known.get(user) ?? known.set(user, withDetails(user)).get(user);
   return async (users, whenEmpty) => {
     // Check the page's permissions up front, so that they are batched into one call.
-    await Promise.all(users.flatMap(({ Arn }) => ["iam:ListGroupsForUser", "iam:ListAccessKeys"].map((action) => missingRight([action, Arn]))));
+    await Promise.all(users.flatMap(({ Arn }) => ["iam:ListGroupsForUser", "iam:ListAccessKeys", "iam:GetAccessKeyLastUsed"].map((action) => missingRight([action, Arn]))));
     return table(await mapInTurns(users, detailed), COLUMNS, whenEmpty);
   };
 }

@@ -6,7 +6,7 @@ import { h, notice } from "../ui/dom.js";
 import { badge, count, link, paged, table } from "../ui/layout.js";
 import { identityLink, principalName } from "./names.js";
 
-const TYPES = {
+export const TYPES = {
   user: "User",
   role: "Role",
   team: "Team",
@@ -16,7 +16,7 @@ const TYPES = {
   external: "In another account",
 };
 
-function nameOf({ principal, type, grantee }) {
+export function principalTitle({ principal, type, grantee }) {
   if (type === "public") return badge("Every other account", "bad");
   if (grantee) return h("strong", principal);
   if (type === "root") return h("strong", "Root of the account");
@@ -65,7 +65,7 @@ function why(entry) {
 
 function assumers({ assumed_by: trusted, assumed_by_is_truncated: isCut }) {
   if (!trusted.length && !isCut) return h("small", "Nobody can assume this role now.");
-  const line = (each) => h("div", nameOf(each), h("small", conditionLines(each.only_if)));
+  const line = (each) => h("div", principalTitle(each), h("small", conditionLines(each.only_if)));
   return h(
     "details",
     h("summary", `Can be assumed by ${count(trusted.length, "principal")}${isCut ? " or more" : ""}`),
@@ -74,7 +74,7 @@ function assumers({ assumed_by: trusted, assumed_by_is_truncated: isCut }) {
 }
 
 const COLUMNS = {
-  Who: (entry) => [nameOf(entry), TYPES[entry.grantee ?? entry.type] && h("small", TYPES[entry.grantee ?? entry.type])],
+  Who: (entry) => [principalTitle(entry), TYPES[entry.grantee ?? entry.type] && h("small", TYPES[entry.grantee ?? entry.type])],
   Read: ({ read }) => CERTAINTIES[read](),
   Change: ({ change }) => CERTAINTIES[change](),
   Why: why,

@@ -91,6 +91,7 @@ export async function listPage() {
   await begin();
   const place = h(".row.spread", crumbs, status);
   const actions = [
+    search.folder && link("Tokens and access", "environments", "access", { folders: search.folder }),
     button("Compare folders", () => (location.hash = address("environments", { near: search.folder }))),
     button("Store a new secret", () => (location.hash = address("new", { name: search.folder })), {
       tone: "primary",

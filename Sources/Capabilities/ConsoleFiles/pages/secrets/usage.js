@@ -2,10 +2,11 @@
 
 import { parseARN } from "../api/arn.js";
 import { accountOf, ownAccount, session } from "../api/session.js";
+import { isApplicationSecret, stageOf } from "../environments/stages.js";
 import { copyable, switcher } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { field, select } from "../ui/forms.js";
-import { asked, card } from "../ui/layout.js";
+import { asked, card, link } from "../ui/layout.js";
 
 const PARTS = { whole: "The whole value", all: "All keys of its JSON" };
 const SDK_NOTE = "The SDK finds its credentials as usual.";
@@ -90,6 +91,13 @@ function externalSecret(use) {
   return { code: lines.filter(Boolean).join("\n"), note };
 }
 
+/** Links to the tokens of a secret's folder. A secret such as prod/shop or shop/prod is a whole environment. */
+function tokenNote(name) {
+  const parent = name.replace(/[^/]*$/, "");
+  const isWhole = !parent || isApplicationSecret(parent, name.slice(parent.length)) || stageOf(`${name}/`)?.root === `${name}/`;
+  return h("small", "On a server, conclave needs only ", link("a token for the application", "environments", "access", { folders: isWhole ? `${name}/` : parent }), ".");
+}
+
 const WAYS = { "conclave run": run, Python: python, JavaScript: javaScript, "Kubernetes (ESO)": externalSecret };
 
 /**
@@ -131,5 +139,5 @@ export function usageCard(secret) {
     way = chosen;
     draw();
   });
-  return { element: card("Use this secret", [], h(".row.spread.usage", ways, field("Take", part)), place), onShape };
+  return { element: card("Use this secret", [], h(".row.spread.usage", ways, field("Take", part)), place, id === secret.Name && tokenNote(name)), onShape };
 }

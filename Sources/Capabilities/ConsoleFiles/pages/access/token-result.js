@@ -1,0 +1,57 @@
+// Shows a new token once, with the command that uses it. No command contains the token, which keeps it out of a shell's
+// history.
+
+import { shellWord } from "../secrets/usage.js";
+import { button, changed, copy, copyable, showOnce } from "../ui/actions.js";
+import { h, notice } from "../ui/dom.js";
+import { facts, fold } from "../ui/layout.js";
+import { hiddenValue, revealer } from "../ui/reveal.js";
+import { rightsList } from "./user-rights.js";
+
+/** Asks for the token without showing it. Plain sh has no `read -s`. */
+const PROMPT = `CONCLAVE_APP_TOKEN=$(bash -c 'read -rsp "Token: " t; echo "$t"')`;
+
+/** @param {[string, string][]} sources */
+function commandFor(sources) {
+  const options = sources.map(([option, name]) => `${option}${name.startsWith("-") ? "=" : " "}${shellWord(name)}`);
+  return options.length ? `conclave run ${options.join(" ")} -- ./app` : "conclave whoami";
+}
+
+/**
+ * @param {string} subject
+ * @param {{ user: string, keyID: string, rights?: string[], token: string }} created
+ * @param {import("./app-token.js").Connection} connection
+ * @param {[string, string][]} sources The options of `conclave run`.
+ */
+export function showToken(subject, { user, keyID, rights, token }, { endpoints, region, notes }, sources) {
+  const options = { tone: "" };
+  const { place, toggle } = revealer("Show token", hiddenValue(), () => h("pre", token), options);
+  const command = commandFor(sources);
+  const variable = h("code", "CONCLAVE_APP_TOKEN");
+  const prompting = [
+    copyable(`${PROMPT} ${command}`, "the command that asks for the token"),
+    h("small", "This asks for the token, so that it stays out of your shell's history."),
+  ];
+  const details = [
+    facts({ User: user, "Access key ID": h("code", keyID), Addresses: endpoints.join(", "), Region: region }),
+    rightsList(user, rights),
+  ];
+  const copyButton = button("Copy token", () => copy(token), { tone: "primary" });
+  const dialog = showOnce(
+    `The token for ${subject}`,
+    notice("warn", "Copy the token now. Nobody can see it again."),
+    h(".row", copyButton, toggle),
+    place,
+    h(
+      "p",
+      "Set it as ",
+      variable,
+      " in your platform's secret settings. It is the only setting that this command needs:",
+    ),
+    copyable(command, "the command"),
+    notes.length > 0 && h("small", notes.join(" ")),
+    fold("Try it in a terminal", prompting),
+    fold("User, rights and addresses", details),
+  );
+  dialog.addEventListener("close", () => changed("The token is created.", undefined));
+}

@@ -1,0 +1,107 @@
+// An application's tab "Tokens and access": who and what can read each environment, and its tokens.
+
+import { folderReaders, ownSecretName } from "../access/folder-readers.js";
+import { othersTable, usersTable } from "../access/reader-tables.js";
+import { askForToken } from "../access/token-dialog.js";
+import { missingRight } from "../api/rights.js";
+import { conclave } from "../api/services.js";
+import { ownAccessCard } from "../requests/own-access.js";
+import { button, copyable } from "../ui/actions.js";
+import { breakable, h, notice } from "../ui/dom.js";
+import { address, card, quiet } from "../ui/layout.js";
+import { problem } from "../ui/problem.js";
+import { applicationHeading, applicationTabs, applicationTitle } from "./application-tabs.js";
+import { queryOf } from "./applications.js";
+import { applicationName } from "./discovery.js";
+import { stageOf } from "./stages.js";
+
+const TOKEN_NEEDS = [["iam:CreateAccessKey"], ["iam:ListAccessKeys"], ["iam:PutUserPolicy"]];
+const HOME_ADVICE = "Create and revoke tokens in that region's console. If it is lost, promote its standby first.";
+const LIMITS =
+  "These are the readers of today's secrets in this region. Whoever may change grants or policies can become one. " +
+  "A key may be needed although it shows no recent use: uses are recorded hourly and for this region only, " +
+  "and an application may read only at its start.";
+
+/**
+ * Suggests a user's name, such as shop-prod for prod/shop/.
+ * @param {string} folder
+ */
+function userFor(folder) {
+  const stage = stageOf(folder);
+  const name = stage && stage.pattern !== "*/" ? `${applicationName([folder])}-${stage.label}` : folder;
+  return (name.match(/[\w+=.@]+/g) ?? ["app"]).join("-").slice(-64);
+}
+
+/**
+ * The grant always covers the folder, and the JSON secret of the same name only if it exists. `conclave run` refuses an
+ * empty folder, so the command for a JSON application names the folder only if that has secrets.
+ * @param {string} folder
+ */
+async function askForFolderToken(folder) {
+  const own = ownSecretName(folder);
+  const searches = [{ Names: [own] }, { Prefix: folder, MaxResults: 1 }];
+  const pages = await Promise.all(searches.map((search) => conclave("SearchSecrets", search)));
+  const [hasOwn, hasVariables] = pages.map(({ SecretList }) => SecretList.length > 0);
+  /** @type {[string, string][]} */
+  const sources = hasOwn ? [["--secret", own]] : [];
+  if (hasVariables || !hasOwn) sources.push(["--prefix", folder]);
+  const patterns = hasOwn && own !== folder ? [own, `${folder}*`] : [`${folder}*`];
+  await askForToken({ subject: folder, user: userFor(folder), patterns, sources });
+}
+
+/** @param {string} folder */
+function tokenButton(folder) {
+  const options = { tone: "primary", of: `for ${folder}`, needs: TOKEN_NEEDS };
+  return button("Create token", () => askForFolderToken(folder), options);
+}
+
+/** @param {string} folder */
+function requestText(folder) {
+  const url = `${location.origin}/console${address("environments", "access", queryOf([folder]))}`;
+  return copyable(`Please create a token that reads ${folder}\n${url}`, `the request for ${folder}`);
+}
+
+/** @param {string} folder */
+async function readersOf(folder) {
+  const report = await folderReaders(folder);
+  const { gaps, notes, homeRegion } = report;
+  const [users, others] = await Promise.all([usersTable(folder, report), othersTable(report)]);
+  const content = [
+    homeRegion && notice("", `This account is managed in ${homeRegion}.`, h("p", HOME_ADVICE)),
+    gaps.length > 0 && notice("warn", "This list may be incomplete.", h("p", gaps.join(" "))),
+    notes.map((note) => notice("warn", note)),
+    h("h3", "Tokens and other keys"),
+    users,
+    h("h3", "People, teams and jobs"),
+    others,
+  ];
+  return { content, homeRegion };
+}
+
+/** @param {string} folder @param {boolean} maySee @param {boolean} mayCreate */
+async function environmentCard(folder, maySee, mayCreate) {
+  const failed = (/** @type {Error} */ error) => ({
+    content: [quiet("The readers are not known."), problem(error)],
+    homeRegion: undefined,
+  });
+  const readers = maySee ? await readersOf(folder).catch(failed) : undefined;
+  const request = !mayCreate && [quiet("To get a token, send this to an administrator:"), requestText(folder)];
+  return card(breakable(folder), !readers?.homeRegion && tokenButton(folder), readers?.content, request);
+}
+
+/** @param {string[]} folders */
+export async function accessPage(folders) {
+  const missing = await Promise.all([["conclave:ListSecretAccess", "*"], TOKEN_NEEDS].map(missingRight));
+  const [maySee, mayCreate] = missing.map((right) => !right);
+  const [own, ...cards] = await Promise.all([
+    !maySee && ownAccessCard(),
+    ...folders.map((folder) => environmentCard(folder, maySee, mayCreate)),
+  ]);
+  const limits = [
+    !mayCreate && h("p", "A token lets an application read one environment. An administrator creates it."),
+    !maySee &&
+      notice("", "You may not see who else can read this application.", h("p", "Ask an administrator or an auditor.")),
+  ];
+  const title = applicationHeading(applicationTitle(folders));
+  return [title, applicationTabs(folders, "access"), limits, cards, own, maySee && h("small", LIMITS)];
+}
