@@ -1,6 +1,9 @@
 """The console's static files as a node serves them, tested without a browser."""
 
 import re
+from graphlib import CycleError, TopologicalSorter
+
+import pytest
 
 from support.node import REPOSITORY
 
@@ -26,8 +29,9 @@ def test_every_file_is_served_unchanged_with_a_strict_csp(node):
 
 
 def imports_of(file):
-    """Returns the files that a module imports, statically or on demand."""
-    paths = re.findall(r"""(?:\bfrom |\bimport[ (])["'`](\.[^"'`]*)""", file.read_text())
+    """Returns the files that a module imports, statically or on demand. An import of a type in a comment loads nothing."""
+    code = re.sub(r"/\*\*.*?\*/", "", file.read_text(), flags=re.DOTALL)
+    paths = re.findall(r"""(?:\bfrom |\bimport[ (])["'`](\.[^"'`]*)""", code)
     return {(file.parent / path).resolve().relative_to(PAGES.resolve()) for path in paths}
 
 
@@ -35,6 +39,17 @@ def test_shared_modules_import_no_page():
     for folder, allowed in ("ui", {"ui", "api"}), ("api", {"api"}):
         imports = [(file.name, each) for file in (PAGES / folder).glob("*.js") for each in imports_of(file)]
         assert imports and [(name, each) for name, each in imports if each.parts[0] not in allowed] == []
+
+
+def test_no_modules_import_each_other_in_a_circle():
+    # frame.js imports the pages by a computed path, which names no module.
+    graph = {file.relative_to(PAGES): imports_of(file) for file in PAGES.rglob("*.js")}
+    assert len(graph) > 100
+    try:
+        TopologicalSorter(graph).prepare()
+    except CycleError as error:
+        circle = " -> ".join(map(str, reversed(error.args[1])))
+        pytest.fail(f"modules import each other: {circle}; move what they share into a module of its own")
 
 
 def test_nothing_else_is_served(node):

@@ -1,6 +1,7 @@
 // Says in a column's head that the caller cannot read its values, and offers to request them.
 
-import { matchesPattern, requestName } from "../requests/names.js";
+import { requestName } from "../requests/names.js";
+import { matchesPattern } from "../requests/patterns.js";
 import { button } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { icon, iconButton } from "../ui/icons.js";

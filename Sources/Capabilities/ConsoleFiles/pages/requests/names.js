@@ -17,18 +17,6 @@ const listNames = (members) => unless("UnknownOperation", ifAllowed(conclave("Li
 /** Returns a page of `Names` and the `Patterns`. Nothing can be requested during an outage. */
 export const requestable = async (members) => (session.isPerson && !session.outage && (await listNames(members))) || { Names: [], Patterns: [] };
 
-/** Whether a pattern with * and ? matches a name. Unlike a regular expression, this never takes exponential time. */
-export function matchesPattern(pattern, name) {
-  let [at, afterStar, retryAt] = [0, -1, 0];
-  for (let index = 0; index < name.length; ) {
-    if (pattern[at] === "*") [afterStar, retryAt] = [++at, index];
-    else if (pattern[at] === "?" || pattern[at] === name[index]) [at, index] = [at + 1, index + 1];
-    else if (afterStar >= 0) [at, index] = [afterStar, ++retryAt];
-    else return false;
-  }
-  return /^\**$/.test(pattern.slice(at));
-}
-
 /** Opens the request dialog for a name or pattern. */
 export const requestName = async (name) => (await import("./request-form.js")).requestRefused(name);
 

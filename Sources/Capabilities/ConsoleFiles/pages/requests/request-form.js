@@ -8,7 +8,7 @@ import { ask, button } from "../ui/actions.js";
 import { fill, h, notice } from "../ui/dom.js";
 import { field, input, select } from "../ui/forms.js";
 import { address, link, quiet } from "../ui/layout.js";
-import { matchesPattern } from "./names.js";
+import { matchesPattern } from "./patterns.js";
 
 const DURATIONS = [HOUR / 4, HOUR / 2, HOUR, 2 * HOUR, 4 * HOUR, 8 * HOUR, DAY, 7 * DAY];
 
