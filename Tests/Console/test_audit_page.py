@@ -77,8 +77,8 @@ def sample_records(cluster, node, sm, iam):
     return SimpleNamespace(folder=folder, ann=ann, db=db, card=card, arn=arn)
 
 
-def actions(console):
-    return expect(console.active_area.locator('td[data-label="Action"]'))
+def sentences(console):
+    return expect(console.active_area.locator(".sentence"))
 
 
 def download_export(console, label="Download"):
@@ -95,7 +95,7 @@ def test_each_filter_narrows_the_search_and_persists_in_the_url(console, sample_
     console.assert_text("7 matches, 1 denied")
     console.enter("Person", sample_records.ann.upper())
     console.press("Search")
-    actions(console).to_have_text(["GetSecretValue"] * 5)
+    sentences(console).to_have_text([re.compile(f"^{sample_records.ann} (.* to )?read ")] * 5)
     console.choose("Outcome", "Failed")
     expect(console.row(f"{sample_records.db}2")).to_contain_text("ResourceNotFound")
     console.choose("Outcome", "OK")
@@ -124,7 +124,7 @@ def test_the_chart_has_a_table_and_zooms_in(console, sample_records):
         check_accessibility(console, "audit-numbers")
     console.press(console.active_area.get_by_role("button", name="Zoom in").first.get_attribute("aria-label"))
     console.assert_text("Matches per 5 minutes")
-    actions(console).to_have_count(int(matches[0]))
+    sentences(console).to_have_count(int(matches[0]))
     assert re.search(r"since=20.*&until=20", console.page.url)
     console.control("From", "textbox").fill("2001-01-01T00:00")
     console.control("To", "textbox").fill("2001-01-02T00:00")
@@ -153,9 +153,14 @@ def test_posing_as_the_console_hides_only_harmless_lookups(console, node, sm, us
         assert_refused(poser.list_secret_version_ids, SecretId=name)
         assert_refused(poser.describe_secret, SecretId=f"{name}-absent")
     console.load("audit", person=key["UserName"], action="secretsmanager:*").sign_in()
-    actions(console).to_have_text(
-        ["DescribeSecret", "ListSecretVersionIds", "PutSecretValue", "GetSecretValue", "DescribeSecret"]
+    phrases = (
+        f"tried to view the details of {name}-absent",
+        f"was not allowed to list the versions of {name}",
+        f"changed the value of {name}",
+        f"read {name}",
+        f"viewed the details of {name}",
     )
+    sentences(console).to_have_text([f"{key['UserName']} {phrase}" for phrase in phrases])
     console.assert_text("5 matches", "Hidden: 1 look-up by the console")
     console.tick("Show the console's own look-ups")
     console.assert_text("6 matches")
@@ -180,7 +185,7 @@ def test_one_click_explains_a_refusal(console, node, iam, user, sample_records):
         "What would change the answer",
     )
     console.press("Close")
-    expect(console.row("BatchGetSecretValue")).to_contain_text("Partly denied")
+    expect(console.row(f"asked for {other}")).to_contain_text("Partly denied")
     iam.put_user_policy(
         UserName=who, PolicyName="more", PolicyDocument=document(["secretsmanager:GetSecretValue"], Resource="*")
     )
@@ -222,7 +227,7 @@ def test_export_escapes_formulas_and_the_page_escapes_markup(console, node, name
 @LONG
 def test_activity_tab_adapts_to_the_callers_permissions(console, window, user, reader, sample_records):
     console.load("secrets", sample_records.db).sign_in().follow("Activity")
-    actions(console).to_have_text(["GetSecretValue"] * 3 + ["CreateSecret"])
+    sentences(console).to_have_text([f"{sample_records.ann} read this secret"] * 3 + ["root created this secret"])
     console.enter("Person", "root")
     console.press("Search")
     console.assert_text("1 match since")
@@ -231,13 +236,15 @@ def test_activity_tab_adapts_to_the_callers_permissions(console, window, user, r
     key = user(document(["cloudtrail:LookupEvents", "secretsmanager:DescribeSecret"], Resource="*"))
     limited = window(by_keyboard=console.by_keyboard).load("secrets", sample_records.card, "activity").sign_in(key)
     limited.assert_text("Filters and the chart need the right conclave:SearchAuditRecords", "Hidden: ")
-    actions(limited).to_have_text(["GetSecretValue", "CreateSecret"])
+    sentences(limited).to_have_text(
+        [f"{sample_records.ann} was not allowed to read this secret", "root created this secret"]
+    )
     limited.assert_not_offered(f"Explain GetSecretValue by {sample_records.ann}", "conclave:ExplainAccess")
     limited.press("Export CSV")
     assert [row["outcome"] for row in csv.DictReader(io.StringIO(download_export(limited)[1]))] == ["denied", "ok"]
     limited.press("Close")
     limited.tick("Show the console's own look-ups")
-    expect(limited.row("DescribeSecret").first).to_contain_text(key["UserName"])
+    expect(limited.row("viewed the details").first).to_contain_text(key["UserName"])
 
 
 @LONG
@@ -304,7 +311,7 @@ def test_the_count_and_the_export_state_their_limits(window, fresh_node):
     console.assert_text("50,200 matches")
     console.assert_no_text("At least")
     console.press("Show older records")
-    actions(console).to_have_count(50)
+    sentences(console).to_have_count(50)
     console.press("Export CSV")
     console.assert_text("More than 10,000 records match.")
     check_accessibility(console, "audit-export")

@@ -17,6 +17,7 @@ const SEARCH_RIGHT = "conclave:SearchAuditRecords";
 function hintsFor({ person, secret, since }) {
   return [
     (person || secret) && "Give a whole name, or write * for any characters.",
+    secret && !/[/*]$/.test(secret) && "For a folder, end its name with a slash.",
     secret && "The names of secrets are case-sensitive.",
     secret?.startsWith("/") && "For a parameter, write ssm: before its name.",
     since !== "all" && "A longer period may have matches.",
@@ -88,7 +89,7 @@ export function trailView(arn, isLimited) {
       fill(note, hiddenNote(best));
     }
 
-    const matches = await matchesView(search, { hasResource: !arn, hints: isLimited ? [] : hintsFor(query), report });
+    const matches = await matchesView(search, { arn, hints: isLimited ? [] : hintsFor(query), report });
     if (!isCurrent()) return undefined;
     const limited = quiet("Filters and the chart need the right ", h("code", SEARCH_RIGHT), ".");
     return [hides && note, warning, isLimited ? limited : countsView(search, period, report, zoom), matches];

@@ -18,7 +18,7 @@ const fromLocal = ({ value }) => (value ? timeText(Date.parse(value)) : "");
  * fields that only SearchAuditRecords supports.
  */
 export function filterForm(hasSecret, search) {
-  const [person, secret] = [input({ placeholder: "User, role or access key" }), input({ placeholder: "Name, or prod/*" })];
+  const [person, secret] = [input({ placeholder: "User, role or access key" }), input({ placeholder: "Name, or prod/shop/" })];
   const action = input({ placeholder: "Name, or Get*" });
   const outcome = select(OUTCOMES, { onchange: submit });
   const periods = Object.fromEntries(Object.entries(PERIODS).map(([name, [label]]) => [name, label]));

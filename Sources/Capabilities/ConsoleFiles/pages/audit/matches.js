@@ -4,7 +4,8 @@ import { button, copyable, tell } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { count, facts, link, quiet, rowActions, table, time } from "../ui/layout.js";
 import { explainButton } from "./explain.js";
-import { caller, inWords, isOwn, isRefusal, outcomeBadge, roleOf, subject } from "./records.js";
+import { caller, callerWithRole, isOwn, isRefusal, outcomeBadge, subject } from "./records.js";
+import { sentence } from "./sentences.js";
 
 const PAGE_SIZE = 25;
 /**
@@ -12,19 +13,21 @@ const PAGE_SIZE = 25;
  */
 const CALLS_MAX = 3;
 
-function who(record) {
+/** Renders where a call came from, and the access request that it belongs to. */
+function origin(record) {
   const { accountId, type } = record.userIdentity;
-  const account = accountId && type !== "AWSAccount" && !isOwn(accountId) && `account ${accountId}`;
-  const more = [roleOf(record) && `as ${roleOf(record)}`, account, record.eventType === "AwsApiCall" && record.sourceIPAddress].filter(Boolean);
+  const account = accountId && type !== "AWSAccount" && !isOwn(accountId) && `in account ${accountId}`;
+  const address = record.eventType === "AwsApiCall" && record.sourceIPAddress && `from ${record.sourceIPAddress}`;
   const request = record.additionalEventData.accessRequest;
-  return [caller(record), more.length > 0 && h("small", more.join(" · ")), request && h("small", "Request ", link(request, "requests", request))];
+  const parts = [account, address, request && ["request ", link(request, "requests", request)]].filter(Boolean);
+  return parts.length > 0 && h("small", parts.map((part, index) => [index > 0 && " · ", part]));
 }
 
 function showRecord(record) {
   const { secrets, outcome, ...event } = record;
   tell(
     record.eventName,
-    facts({ Time: time(record.eventTime), Caller: who(record), Outcome: outcomeBadge(record), Resource: subject(record) }),
+    facts({ Time: time(record.eventTime), Caller: [callerWithRole(record), origin(record)], Outcome: outcomeBadge(record), Resource: subject(record) }),
     record.errorMessage && h("p", record.errorMessage),
     copyable(JSON.stringify(event, undefined, 2), "the record"),
   );
@@ -37,17 +40,15 @@ function actions(record) {
 
 /**
  * Renders the table of matches. `report` receives `{ hidden, gaps, isWhole }` after each load. `hints` are shown if
- * nothing matches.
+ * nothing matches. `arn` is the secret or parameter that all matches are about, if any.
  */
-export async function matchesView(search, { hasResource, hints, report }) {
+export async function matchesView(search, { arn, hints, report }) {
   const element = h(".stack.audit-records");
   const [records, gaps] = [[], []];
   let [hidden, next] = [0, undefined];
   const columns = {
     Time: (record) => time(record.eventTime),
-    Caller: who,
-    Action: (record) => inWords(record.eventName),
-    ...(hasResource && { Resource: subject }),
+    Event: (record) => [sentence(record, arn), origin(record)],
     Outcome: outcomeBadge,
     Actions: actions,
   };

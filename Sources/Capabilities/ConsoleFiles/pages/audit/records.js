@@ -7,6 +7,9 @@ import { breakable, h, notice } from "../ui/dom.js";
 import { badge, link } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
 
+/** The role of everybody who signs in with grants. */
+const PEOPLE_ROLE = "conclave-people";
+
 /**
  * Parses a CloudTrail event, and adds `secrets` (names) and `outcome` ("ok", "denied", "partly denied", "failed" or an
  * error code).
@@ -59,13 +62,24 @@ export function caller({ userIdentity: who }) {
   return who.userName ?? who.arn?.split(/[:/]/).at(-1) ?? who.type;
 }
 
-/** Lets a name such as GetSecretValue wrap between its words in a narrow column. */
+/** Names the caller for a sentence. A session gets its role, since whoever assumes a role chooses that name. */
+export function callerWithRole(record) {
+  const [name, role] = [caller(record), roleOf(record)];
+  if (record.userIdentity.type === "Operator") return record.userIdentity.userName ? `An operator (${name})` : "An operator";
+  if (role === `${name}@${record.awsRegion}`) return `The function ${name}`;
+  return role && role !== PEOPLE_ROLE ? `${name} as ${role}` : name;
+}
+
+/** Lets a name such as ResourceNotFound wrap between its words in a narrow column. */
 export const inWords = (name) => name.split(/(?<=[a-z])(?=[A-Z])/).map((word, index) => [index > 0 && h("wbr"), word]);
 
 export function outcomeBadge({ outcome }) {
   if (outcome === "ok") return badge("OK");
   return badge(inWords(outcome[0].toUpperCase() + outcome.slice(1).replace(/Exception$/, "")), isRefusal({ outcome }) ? "bad" : "warn");
 }
+
+/** Counts the resources of the same type as the first, which leaves out the key of a secret or parameter. */
+export const resourceCount = ({ secrets, resources }) => secrets.length || new Set(resources.filter(({ type }) => type === resources[0].type).map(({ ARN }) => ARN)).size;
 
 /**
  * Returns the `name` of a record's first resource, and the number of `others`. The name is a link if the call succeeded
@@ -78,10 +92,9 @@ export function resourceOf({ secrets, resources, outcome, eventName }) {
   const name = secrets[0] ?? (parameter || path);
   if (!name) return undefined;
   const area = secrets.length ? "secrets" : parameter && "parameters";
-  const isGone = /^(DeleteParameters?|ExpireParameter|EndSecretVersionDelete)$/.test(eventName);
+  const isGone = /^(DeleteParameters?|ExpireParameter|ReplacedParameterPurged|EndSecretVersionDelete)$/.test(eventName);
   const hasPage = area && outcome === "ok" && !isGone && isOwn(first?.accountId);
-  const others = (secrets.length || resources.length) - 1;
-  return { name: hasPage ? link(name, area, name) : name, others };
+  return { name: hasPage ? link(name, area, name) : name, others: resourceCount({ secrets, resources }) - 1 };
 }
 
 /** Renders what a record is about: its resources, or the pattern and grantee of a grant. */
