@@ -180,10 +180,9 @@ def test_accessibility_and_layout(window):
         "Generator settings",
         "Description and tags",
         "Encryption",
-        "Replicas in other regions",
         "Resource policy",
         "The same as code",
     ):
         console.expand(fold)
-    console.press("Add tag", "Add replica")
+    console.press("Add tag")
     check_accessibility(console, "new-unfolded")

@@ -67,6 +67,7 @@ def node(tmp_path_factory):
             "prod/mail/relay": "soon",
             **{f"staging/partner-{each}/token": in_days(-9) for each in range(4)},
             **{f"staging/runner-{each}/tls": in_days(22 + each) for each in range(4)},
+            **{f"staging/runner-{each}/token": in_days(26 + each) for each in range(2)},
         }
         for name, date in dates.items():
             sm.create_secret(Name=name, SecretString="x", Tags=[{"Key": "conclave:expires", "Value": date}])
@@ -137,14 +138,16 @@ def test_expiry_and_recent_changes_load_without_scanning_secrets(window):
     expiring = card(console, "Expires soon").locator("li")
     expect(expiring).to_have_text(
         [
-            "prod/shop/tlsin 3 days",
-            "/prod/shop/bannerin 5 days",
             "prod/mail/dkimin 9 days",
             "prod/shop/stripe-api-keyin 20 days",
             "staging/runner-0/tlsin 22 days",
             "staging/runner-1/tlsin 23 days",
+            "staging/runner-2/tlsin 24 days",
+            "staging/runner-3/tlsin 25 days",
         ]
     )
+    for urgent in "prod/shop/tls", "/prod/shop/banner":
+        expect(card(console, "Needs attention")).to_contain_text(urgent)
     expect(card(console, "Recent changes")).to_contain_text("root changed the value of prod/shop/signing-key")
     assert calls(console).count("ListSecrets") == 1 and not {"DescribeSecret", "GetSecretValue"} & set(calls(console))
     searches = [each for each in console.requests if each.headers.get("x-amz-target", "").endswith("SearchSecrets")]
@@ -304,7 +307,7 @@ def test_rotation_is_one_line_in_the_recent_changes(window, fresh_node):
     sm.update_secret_version_stage(
         SecretId="db", VersionStage="AWSCURRENT", MoveToVersionId=first, RemoveFromVersionId=rotated
     )
-    wait_for_lines("root moved a version label of db", "root rotated db", *earlier)
+    wait_for_lines("root made another version of db current", "root rotated db", *earlier)
 
 
 @LONG

@@ -125,7 +125,7 @@ function nodesCard(cluster) {
   const columns = {
     Node: (node) => [h("strong", `Node ${node.id}`), h("small", node.api_address)],
     Role: (node) => h(".row", badge(...nodeRole(node)), node.state !== "active" && badge("Leaving", "warn")),
-    Lag: (node) => (node.id === cluster.leader ? "–" : badge(...nodeLink(node, cluster))),
+    ...(cluster.nodes.length > 1 && { Lag: (node) => (node.id === cluster.leader ? "–" : badge(...nodeLink(node, cluster))) }),
     Version: (node) => node.version,
     ...(isAudited && { "Audit trail": (node) => known(node.audit, (state) => badge(...(TRAILS[state] ?? [state]))) }),
     "Disk free": (node) => known(node.disk_free_bytes, (bytes) => flagged(`${(bytes / 2 ** 30).toFixed(1)} GiB`, node.disk_low && "low")),

@@ -22,16 +22,17 @@ export async function lastChanged() {
 
 /**
  * Returns the card of recent changes. It fills in asynchronously, since reading the audit trail can take seconds, and
- * falls back to the secrets' modification dates if the trail is unavailable.
+ * falls back to the secrets' modification dates if the trail is unavailable. With nothing to show, it removes itself.
  */
 export function changesCard(listed, own) {
   const [place, actions] = [h(".stack", { "aria-busy": "true" }, quiet("Loading…")), h("span")];
+  const element = card("Recent changes", actions, place);
   const newest = listed ?? own.secrets.toSorted((one, other) => other.LastChangedDate - one.LastChangedDate).slice(0, SHOWN);
 
   function byDates(why) {
     const row = (secret) => h("li", link(secret.Name, "secrets", secret.Name), h("small", ago(secret.LastChangedDate)));
     const scope = !listed && own.more && `Among your first ${own.secrets.length} secrets by name. `;
-    return [newest.length ? h("ul.entries", newest.map(row)) : quiet("No change to show."), (scope || why) && h("small", scope, why)];
+    return newest.length > 0 && [h("ul.entries", newest.map(row)), (scope || why) && h("small", scope, why)];
   }
 
   async function content() {
@@ -50,14 +51,16 @@ export function changesCard(listed, own) {
   content().then((shown) => {
     fill(place, shown);
     place.ariaBusy = null;
+    if (!place.hasChildNodes()) element.remove();
   });
-  return card("Recent changes", actions, place);
+  return element;
 }
 
 export function firstSteps() {
   const step = (title, needs, text) => h("li.if-allowed", guarded(title, needs), h("small", text));
   const steps = [
-    step(link("Store your first secret", "new"), ["secretsmanager:CreateSecret"], "A name such as prod/shop/database puts it in a folder. You can paste a .env file."),
+    step(link("Create your first application", "environments", "new"), ["secretsmanager:CreateSecret"], "Start from its .env file, then add production and a token."),
+    step(link("Store your first secret", "new"), ["secretsmanager:CreateSecret"], "A name such as prod/shop/database puts it in a folder."),
     step(link("Give access", "access"), ["conclave:ListAccessGrants", "*"], "Let each team and each application read its folder."),
     step(link("Rotate a password", "rotation"), ["conclave:ListRotations", "*"], "Conclave can change a database's password on a schedule."),
   ];

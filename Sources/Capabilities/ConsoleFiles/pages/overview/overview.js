@@ -6,7 +6,7 @@ import { fetchLoginCommand } from "../api/oauth.js";
 import { ownAccount, session } from "../api/session.js";
 import { findingList, subjectOf } from "../cluster/findings.js";
 import { backupState, faultsOf, isComplete, isFault, loadStatus, look, toneOf, total } from "../cluster/status.js";
-import { applicationsSection, noApplicationsCard } from "../environments/applications.js";
+import { applicationsSection, newApplicationButton, noApplicationsCard } from "../environments/applications.js";
 import { findApplications } from "../environments/discovery.js";
 import { isOffered } from "../navigation.js";
 import { waitingCard, waitingRequests } from "../requests/waiting.js";
@@ -30,7 +30,6 @@ export async function overviewPage() {
   const briefly = Promise.race([finding, new Promise((resolve) => setTimeout(resolve, SEARCH_WAIT_MILLISECONDS))]);
   let [first, listed, hasClusterPage] = await Promise.all([load(), lastChanged(), isOffered("cluster"), briefly]);
   const own = first.status.isRefused || !listed ? await ownSecrets() : { secrets: [] };
-  const isEmpty = listed?.length === 0;
   const side = h(".stack", changesCard(listed, own));
 
   const next = async () => {
@@ -38,10 +37,10 @@ export async function overviewPage() {
     first = undefined;
     return data;
   };
-  const draw = ({ status, backups, waiting }) => parts(status.isRefused ? statusOf(own, status) : status, backups, waiting, { isEmpty, hasClusterPage });
+  const draw = ({ status, backups, waiting }) => parts(status.isRefused ? statusOf(own, status) : status, backups, waiting, hasClusterPage);
   const state = await live(next, draw, ({ status, loadedAt }) => (!status.isRefused || session.isPerson) && now() - loadedAt > REFRESH_MILLISECONDS);
 
-  const create = button("Store a new secret", () => (location.hash = address("new")), { tone: "primary", needs: ["secretsmanager:CreateSecret"] });
+  const create = button("Store a new secret", () => (location.hash = address("new")), { needs: ["secretsmanager:CreateSecret"] });
   const terminal = session.isPerson && button("Use in a terminal", showLoginCommand);
   const below = `Account ${ownAccount()} in ${session.region}.`;
   const status = h(".stack.home-part", h("h2", "Status"), h(".overview", state, side));
@@ -51,7 +50,7 @@ export async function overviewPage() {
     applications.classList.remove("loading");
     applications.ariaBusy = null;
   });
-  return [heading("Home", { below, actions: [terminal, create] }), applications, status];
+  return [heading("Home", { below, actions: [terminal, create, newApplicationButton()] }), applications, status];
 }
 
 const incompleteNote = () => h("small", "Applications may be missing, because there are too many names to search here. Look under ", link("Environments", "environments"), ".");
@@ -74,9 +73,10 @@ async function load() {
   return { status, waiting, backups: status.cluster && (await look("DescribeBackups")), loadedAt: now() };
 }
 
-function parts(status, backups, waiting, { isEmpty, hasClusterPage }) {
+function parts(status, backups, waiting, hasClusterPage) {
   const expiring = status.findings.filter(({ code }) => code === "secret-expiring" || code === "parameter-expires-soon");
   const faults = status.findings.filter(isFault);
+  const upcoming = expiring.filter((finding) => !isFault(finding));
   const advice = status.findings.filter((finding) => !isFault(finding) && !expiring.includes(finding));
   return [
     backups && tiles(status, faults, expiring, backups, hasClusterPage && "cluster"),
@@ -86,7 +86,7 @@ function parts(status, backups, waiting, { isEmpty, hasClusterPage }) {
       card("Needs attention", [], faults.length ? findingList(faults) : nothingWrong(status, waiting.length ? "Nothing else" : "Nothing"), scopeNote(status)),
       advice.length > 0 && h(".advice", card("Advice", [], findingList(advice))),
     ),
-    (expiring.length > 0 || !isEmpty) && expiringCard(expiring, status),
+    upcoming.length > 0 && expiringCard(upcoming),
   ];
 }
 
@@ -110,25 +110,24 @@ function tiles(status, faults, expiring, backups, clusterPage) {
   const critical = total(faults.filter(({ severity }) => severity === "critical"));
   const nodeFaults = ["node-", "no-", "disk-", "clock"].flatMap((prefix) => faultsOf(status, prefix));
   const nodeTone = nodeFaults.length || answering < nodes ? toneOf(nodeFaults) : isComplete(status) ? "good" : "";
+  const [soon, expired] = [total(expiring), total(faultsOf(status, "secret-expired"))];
   const findingTone = faults.length ? toneOf(faults) : isAllKnown(status) ? "good" : "";
   return h(
     ".tiles",
-    tile("Findings", [`${total(faults).toLocaleString("en")} to fix`, findingTone], critical ? `${critical} critical` : "None is critical"),
-    tile("Expiry", [`${total(expiring).toLocaleString("en")} soon`], `${total(faultsOf(status, "secret-expired")).toLocaleString("en")} expired`),
+    tile("Findings", [`${total(faults).toLocaleString("en")} to fix`, findingTone], critical ? `${critical} critical` : faults.length > 0 && "None is critical"),
+    soon + expired > 0 && tile("Expiry", [`${soon.toLocaleString("en")} soon`], `${expired.toLocaleString("en")} expired`),
     tile("Nodes", [`${answering} of ${nodes} answer`, nodeTone], leader ? `Node ${leader} leads` : "No node leads", clusterPage),
     tile("Backups", backupState(backups, status), backups.saved_at ? ["Last saved ", ago(backups.saved_at)] : backups.unknown, clusterPage),
   );
 }
 
-function expiringCard(expiring, status) {
+function expiringCard(expiring) {
   const dated = expiring.filter(({ expires }) => expires).toSorted((one, other) => new Date(one.expires) - new Date(other.expires));
   const row = (finding) => {
     const { name, page } = subjectOf(finding);
     const isNear = new Date(finding.expires) - now() < WEEK_MILLISECONDS;
     return h("li", page ? link(name, ...page) : name, badge(ago(finding.expires), isNear ? "warn" : ""));
   };
-  const none = status.isUnknown ? "Not known." : `Nothing ${status.notice ? "that you can see " : ""}is about to expire.`;
-  if (!expiring.length) return card("Expires soon", [], quiet(none));
   const [shown, unlisted] = [dated.slice(0, EXPIRING_SHOWN), total(expiring) - dated.length];
   const rest = () => unlisted > 0 && quiet(`These are the earliest. ${unlisted.toLocaleString("en")} more are not listed.`);
   const all = () => tell("Expires soon", h("ul.entries", dated.map(row)), rest());

@@ -75,7 +75,7 @@ async function page(search, start, report) {
     "Last changed": (entry) => entry.Version && [ago(entry.LastModifiedDate), h("small", `Version ${entry.Version}`)],
     Actions: (entry) => values.get(entry)?.buttons,
   };
-  return { content: table([...Folders, ...Parameters], columns, "There are no more."), next: NextToken };
+  return { content: table([...Folders, ...Parameters], Parameters.length ? columns : { Name: columns.Name }, "There are no more."), next: NextToken };
 }
 
 function nameCell(entry, { folder, q }) {

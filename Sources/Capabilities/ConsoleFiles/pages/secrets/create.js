@@ -15,7 +15,7 @@ import { problem } from "../ui/problem.js";
 import { layoutChooser, variablesOf } from "./dotenv-editor.js";
 import { loginEditor } from "./login-editor.js";
 import { toPairs } from "./members.js";
-import { replicaEditor } from "./replication.js";
+import { mayHaveOtherRegions, replicaEditor } from "./replication.js";
 import { samples } from "./samples.js";
 import { areVariables } from "./usage.js";
 import { valueEditor } from "./value-editor.js";
@@ -25,6 +25,7 @@ const NAME_RULE = "letters, digits and / _ + = . @ -";
 export async function createPage() {
   const isAllowed = async (action) => !(await missingRight([`secretsmanager:${action}`]));
   const [mayTag, mayReplicate, mayPutPolicy] = await Promise.all(["TagResource", "ReplicateSecretToRegions", "PutResourcePolicy"].map(isAllowed));
+  const offersReplicas = mayReplicate && (await mayHaveOtherRegions());
   const ClientRequestToken = crypto.randomUUID();
   const name = input({ required: true, maxlength: 512, value: asked().name, placeholder: "prod/shop/db" });
   const layout = layoutChooser(false, showLayout);
@@ -97,7 +98,7 @@ export async function createPage() {
   const optional = [
     fold(mayTag ? "Description and tags" : "Description", field("Description", description, "Everybody who may list secrets sees it."), mayTag && tags.element),
     fold("Encryption", key.element),
-    mayReplicate && fold("Replicas in other regions", replicas.element),
+    offersReplicas && fold("Replicas in other regions", replicas.element),
     mayPutPolicy && fold("Resource policy", policy.element),
     codeFold,
   ];

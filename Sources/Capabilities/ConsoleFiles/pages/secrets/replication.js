@@ -1,6 +1,6 @@
 // A secret's replicas in other regions and accounts.
 
-import { missingRight } from "../api/rights.js";
+import { mayUseAny, missingRight } from "../api/rights.js";
 import { secrets } from "../api/services.js";
 import { describeCluster } from "../cluster/outage.js";
 import { DEFAULT_KEY } from "../keys/keys.js";
@@ -13,8 +13,18 @@ import { needs } from "./needs.js";
 
 const STATES = { InSync: ["In sync", "good"], InProgress: ["In progress"], Failed: ["Failed", "bad"] };
 
+/** Resolves to undefined if the caller cannot find out. */
 async function pairedRegions() {
-  return (await missingRight(["conclave:DescribeCluster", "*"])) ? [] : (await describeCluster()).regions.map((each) => each.region);
+  if (await missingRight(["conclave:DescribeCluster", "*"])) return undefined;
+  return describeCluster().then(({ regions }) => regions.map((each) => each.region), () => undefined);
+}
+
+/** False only if the cluster is known to have no paired region. */
+export const mayHaveOtherRegions = async () => (await pairedRegions())?.length !== 0;
+
+export async function isReplicationOffered(secret) {
+  if (secret.PrimaryRegion || secret.ReplicationStatus?.length || secret.CrossAccountPrimary || secret.CrossAccountReplicas) return true;
+  return (await mayUseAny(needs(secret, "ReplicateSecretToRegions"))) && mayHaveOtherRegions();
 }
 
 /** Creates the fields for one replica. `read` returns an entry for AddReplicaRegions. */
@@ -22,7 +32,7 @@ export function replicaEditor({ Region, KmsKeyId } = {}, required = false) {
   const region = input({ value: Region, required });
   const key = input({ value: KmsKeyId !== DEFAULT_KEY && KmsKeyId, placeholder: DEFAULT_KEY });
   return {
-    element: h(".columns", field("Region", region), suggestions(region, pairedRegions()), field("Key in that region", key)),
+    element: h(".columns", field("Region", region), suggestions(region, pairedRegions().then((regions) => regions ?? [])), field("Key in that region", key)),
     read: () => ({ Region: region.value.trim(), ...(key.value.trim() && { KmsKeyId: key.value.trim() }) }),
   };
 }

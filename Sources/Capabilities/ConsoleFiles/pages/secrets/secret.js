@@ -15,7 +15,7 @@ import { attempt, problem } from "../ui/problem.js";
 import { badges, isReplica, withState } from "./badges.js";
 import { remainingUserNotice, waitingPeriod } from "./bulk.js";
 import { needs } from "./needs.js";
-import { replicationTab } from "./replication.js";
+import { isReplicationOffered, replicationTab } from "./replication.js";
 import { tagsTab } from "./tags.js";
 import { usageCard } from "./usage.js";
 import { valueCard } from "./value.js";
@@ -37,12 +37,7 @@ const TABS = {
     draw: async (secret) => (await load("secrets/rotation.js")).rotationTab(secret),
     isOffered: (secret) => secret.RotationEnabled || mayUseAny([...needs(secret, "RotateSecret"), ["conclave:DescribeRotation", secret.ARN]]),
   },
-  replication: {
-    title: "Replication",
-    draw: replicationTab,
-    isOffered: (secret) =>
-      secret.PrimaryRegion || secret.CrossAccountPrimary || secret.CrossAccountReplicas || mayUseAny(needs(secret, "ReplicateSecretToRegions")),
-  },
+  replication: { title: "Replication", draw: replicationTab, isOffered: isReplicationOffered },
   tags: { title: "Tags", draw: tagsTab, isOffered: (secret) => secret.Tags?.length || mayUseAny(needs(secret, "TagResource")) },
   permissions: {
     title: "Permissions",
