@@ -19,6 +19,7 @@ function destinations() {
     page("Secrets", "secrets", ""),
     page("Store a new secret", "new", "create add", ["secretsmanager:CreateSecret"]),
     page("Environments", "environments", "applications compare folders diff staging promote"),
+    page("New application", "environments/new", "create add project import dotenv .env", ["secretsmanager:CreateSecret"]),
     page("Parameters", "parameters", "ssm", ...PARAMETER_ACTIONS.map((action) => [`ssm:${action}`])),
     page("Rotations", "rotation", "", ["conclave:ListRotations", "*"]),
     page("Functions", "rotation/functions", "lambda", ["lambda:ListFunctions", "*"]),

@@ -1,13 +1,18 @@
 // The cards of applications, each with its environments, for the home page and the Environments page.
 
+import { button } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { secretCount } from "../ui/folders.js";
-import { card, link, quiet } from "../ui/layout.js";
+import { address, card, link, quiet } from "../ui/layout.js";
+import { guarded } from "../ui/rights.js";
 import { isProduction } from "./stages.js";
 
 const SHOWN_AT_HOME = 9;
 
 export const queryOf = (folders) => ({ folders: folders.join(" ") });
+
+export const newApplicationButton = () =>
+  button("New application", () => (location.hash = address("environments", "new")), { tone: "primary", needs: ["secretsmanager:CreateSecret"] });
 
 /** Renders an environment's name. Production stands out by contrast, since colour is reserved for faults. */
 export const environmentLabel = (folder, text) => h(`span.environment.${isProduction(folder) ? "production" : ""}`, text);
@@ -22,8 +27,9 @@ export function applicationCard({ name, environments, folders }, headingTag) {
 }
 
 export function noApplicationsCard(isComplete) {
-  const about = quiet("Name secrets by environment and application, such as ", h("code", "dev/shop/DATABASE_URL"), ". If your environments have unusual names, choose their folders on the page Environments.");
-  return card(isComplete ? "No applications found" : "No applications found so far", link("Browse all secrets", "secrets"), about);
+  const about = quiet("An application's secrets have names such as ", h("code", "dev/shop/DATABASE_URL"), ". To see folders with other names side by side, use Choose folders on the page Environments.");
+  const start = h("p.if-allowed", guarded(link("Create an application", "environments", "new"), ["secretsmanager:CreateSecret"]), " from a .env file or one variable.");
+  return card(isComplete ? "No applications found" : "No applications found so far", link("Browse all secrets", "secrets"), start, about);
 }
 
 /** Renders the first applications of a result of `findApplications`. */

@@ -16,6 +16,8 @@ import { findApplications } from "./discovery.js";
 import { addVariable, importDotenv } from "./editing.js";
 import { checkedFolders, chooseFolders, setTitle, splitFolders } from "./folders.js";
 import { newGrid } from "./grid.js";
+import { commonPattern, newEnvironment } from "./new-environment.js";
+import { hiddenColumnsNote, nextSteps } from "./next-steps.js";
 import { compareControl, unreadSlots } from "./reading.js";
 import { review } from "./review.js";
 import { WHOLE } from "./values.js";
@@ -43,14 +45,20 @@ function filterRows(all, text, view, pinned) {
   return { rows, totals };
 }
 
-export async function boardPage(askedFolders) {
-  const changes = new Map();
+/**
+ * For a new application, `fresh` has its staged `changes` and the names that were `leftOut`. A failure to list the
+ * folder is then thrown, so that the caller keeps its input.
+ */
+export async function boardPage(askedFolders, fresh) {
+  const changes = fresh?.changes ?? new Map();
   const pinned = new Set();
   /**
    * What the grid and the dialogs share: the `folders`, their short `labels`, the result of `loadEntries`,
-   * the caller's waiting `requests`, the staged `changes` by secret name, and functions that update the page.
+   * the caller's waiting `requests`, the staged `changes` by secret name, the folder that was last `added`, and functions
+   * that update the page.
    */
   const board = { folders: [], changes, draw, compare, inBulk, afterStaging, showStaged, holdFor, pin: (entry) => pinned.add(entry.name) };
+  if (fresh) board.added = { folder: askedFolders[0], isApplication: true, leftOut: fresh.leftOut };
   const grid = newGrid(board);
   let [view, start, applications, matching] = ["All", 0, [], []];
   let latestLoad, latestDraw, typingTimer, openEditor;
@@ -61,7 +69,8 @@ export async function boardPage(askedFolders) {
   const [reading, progress, failure] = [h(".row.reading"), h(".row", { role: "status" }), h("div", { role: "alert" })];
   const [topPager, bottomPager] = [h(".row.end"), h(".row.end")];
   const stagedBar = h(".staged-bar.row.spread", { role: "region", "aria-label": "Staged changes", hidden: true });
-  const suggested = findApplications().catch(() => ({ applications: [], known: [] }));
+  const [steps, hiddenColumns] = [h(".next-steps", { role: "status" }), h(".hidden-columns")];
+  let suggested = discover();
   const choose = () => chooseFolders(board.folders, suggested.then(({ known }) => known), open);
   const refresher = button("Refresh", () => board.entries && open(board.folders).catch(showFailure));
   const fields = [field("Application", chooser), button("Choose folders", choose), field("Filter", filter), refresher];
@@ -69,13 +78,38 @@ export async function boardPage(askedFolders) {
   const tally = h("p.tally");
   const controls = h(".environment-controls", tally, optionsToggle("Filters", false), h(".environment-search", { role: "search" }, fields));
   const legend = h("small", "Cells of a row with the same letter have equal values. A shared credential is the same in production and elsewhere. Arrow keys move through the table.");
-  const content = h(".stack", progress, topPager, grid.element, h(".row.spread", legend, bottomPager));
-  const card = h(".card.stack.environments", h(".environment-tools", controls, views, reading), failure, stagedBar, content);
+  const content = h(".stack", progress, topPager, grid.element, h(".row.spread", legend, bottomPager), hiddenColumns);
+  const card = h(".card.stack.environments", steps, h(".environment-tools", controls, views, reading), failure, stagedBar, content);
   const editors = h(".row", { hidden: true }, button("Import .env", () => importDotenv(board)), button("Add variable", () => addVariable(board), { tone: "primary" }));
-  const top = applicationHeading("Folders", editors);
+  const adder = button("New environment", addEnvironment, { hidden: true, needs: ["secretsmanager:CreateSecret"] });
+  const top = applicationHeading("Folders", [adder, editors]);
   const tabBar = h("div");
 
   const showFailure = (error) => fill(failure, problem(error));
+
+  async function discover() {
+    const found = await findApplications().catch(() => ({ applications: [], known: [] }));
+    applications = found.applications;
+    drawChooser();
+    return found;
+  }
+
+  async function addEnvironment() {
+    const known = (await suggested).applications.flatMap(({ environments }) => environments);
+    await newEnvironment(board, known, async (folders, folder) => {
+      filter.value = "";
+      await open(folders);
+      const isEmpty = ![...board.entries.values()].some(({ slots }) => slots[folders.indexOf(folder)].exists);
+      board.added = isEmpty ? { folder } : undefined;
+      drawSteps();
+    });
+  }
+
+  function drawSteps() {
+    const next = nextSteps(board, addEnvironment);
+    // A screen reader would repeat the notice after each redraw.
+    if (!next || !next.isEqualNode(steps.firstChild)) fill(steps, next);
+  }
 
   function onTyping() {
     clearTimeout(typingTimer);
@@ -98,6 +132,8 @@ export async function boardPage(askedFolders) {
     if (board.folders.length && !options.has(board.folders.join(" "))) options.set(board.folders.join(" "), setTitle(board.folders));
     fill(chooser, [...options].map(([value, title]) => h("option", { value }, title)));
     chooser.value = board.folders.join(" ");
+    const pattern = commonPattern(board.folders);
+    fill(hiddenColumns, hiddenColumnsNote(board, applications.find(({ environments }) => environments[0].pattern === pattern)?.environments ?? []));
   }
 
   /** Lists the folders and shows them. Staged changes stay, even in folders that are not shown. */
@@ -113,6 +149,7 @@ export async function boardPage(askedFolders) {
       fill(tabBar, applicationTabs(folders, "variables"));
       fill(top.querySelector("h1"), title);
       if (card.isConnected) document.title = windowTitle(title, session.region);
+      adder.hidden = false;
       editors.hidden = !board.columns.some(({ isWritable }) => isWritable);
       if (card.isConnected) keepInAddress(queryOf(folders));
       fill(failure);
@@ -143,7 +180,8 @@ export async function boardPage(askedFolders) {
     matching = rows;
     grid.show(page, rows, text, emptyNotice(totals, text));
     grid.element.ariaBusy = null;
-    legend.hidden = !rows.length;
+    legend.hidden = !rows.length || board.folders.length === 1;
+    drawSteps();
     drawViews(totals);
     drawReading();
     drawPagers();
@@ -159,7 +197,7 @@ export async function boardPage(askedFolders) {
   }
 
   function drawViews(totals) {
-    const isOffered = (name) => name === view || name === "All" || totals[name] > 0;
+    const isOffered = (name) => name === view || name === "All" || (totals[name] > 0 && (name !== "Not compared" || board.folders.length > 1));
     const viewButton = (name) => {
       const attributes = { "aria-label": name, "aria-description": count(totals[name], "variable"), "aria-pressed": String(name === view) };
       const element = button(name, () => setView(name), attributes);
@@ -218,6 +256,8 @@ export async function boardPage(askedFolders) {
 
   async function afterReview(savedCount) {
     drawStaged();
+    // The first secret of a folder makes it an environment.
+    if (savedCount && board.folders.some((folder) => !applications.some(({ environments }) => environments.some((each) => each.folder === folder)))) suggested = discover();
     const hasFailures = [...changes.values()].some((change) => change.error);
     await (savedCount || hasFailures ? open(board.folders).catch(showFailure) : afterStaging());
   }
@@ -257,11 +297,8 @@ export async function boardPage(askedFolders) {
   try {
     await open(checkedFolders(askedFolders));
   } catch (error) {
+    if (fresh) throw error;
     showFailure(error);
   }
-  suggested.then((found) => {
-    applications = found.applications;
-    drawChooser();
-  });
   return [top, tabBar, card];
 }

@@ -126,6 +126,8 @@ export function addVariable(board) {
 
 export function importDotenv(board) {
   const folder = select(Object.fromEntries(writableColumns(board).map((column) => [column, board.folders[column]])));
+  const added = board.folders.indexOf(board.added?.folder);
+  if (board.columns[added]?.isWritable) folder.value = added;
   const editor = dotenvEditor("", "Variables that the file lacks stay as they are.");
   const name = input({ maxlength: 512 });
   const nameField = field("Name of the JSON secret", name, "Inside the folder. Leave it empty for the secret that is named like the folder, such as dev/shop.");

@@ -1,4 +1,4 @@
-// Fills the gaps of a column from its neighbour. Where the column may be production, it offers new values before the
+// Fills the gaps of a column from a neighbour. Where the column may be production, it offers new values before the
 // neighbour's credentials.
 
 import { generator } from "../secrets/generator.js";
@@ -16,12 +16,13 @@ import { isProduction, leavesProduction, mayEnterProduction } from "./stages.js"
 import { WHOLE } from "./values.js";
 
 /**
- * @typedef {{ name: string, state: string, whyReadOnly?: string }} Slot
+ * @typedef {{ name: string, state: string, exists: boolean, isChecked?: boolean, deniedRight?: string, whyReadOnly?: string }} Slot
  * @typedef {{ entry: { name: string }, key: string, cells: { state: string, slot: Slot }[], members?: Row[] }} Row
  * @typedef {object} Board
  * @property {string[]} folders
  * @property {string[]} labels
  * @property {Map<string, object>} changes
+ * @property {Map<string, { slots: Slot[] }>} entries
  * @property {() => Promise<void>} afterStaging
  * @property {(entries: object[]) => Promise<void>} compare
  */
@@ -151,16 +152,33 @@ function askForValues(board, gaps, from, to) {
 }
 
 /**
+ * Returns the column from which to fill column `to`: the nearest earlier one with values that the caller can read, or
+ * else the nearest later one.
+ * @param {Pick<Board, "folders" | "changes" | "entries">} board
+ * @param {number} to
+ */
+export function sourceColumn({ folders, changes, entries }, to) {
+  /** @param {Slot} slot */
+  const isReadable = (slot) =>
+    changes.has(slot.name) || (slot.state === "present" && slot.isChecked && !slot.deniedRight);
+  const columns = [...folders.keys()];
+  // Values leave production only one at a time.
+  const candidates = [...columns.slice(0, to).reverse(), ...columns.slice(to + 1)].filter(
+    (from) => !leavesProduction(folders[from], folders[to]),
+  );
+  return candidates.find((from) => [...entries.values()].some(({ slots }) => isReadable(slots[from])));
+}
+
+/**
  * Returns the button for a column's head that fills its gaps among `rows`, or undefined if it has none to offer.
  * @param {Board} board
  * @param {number} to
  * @param {Row[]} rows
  */
 export function fillButton(board, to, rows) {
-  const from = to ? to - 1 : 1;
+  const from = sourceColumn(board, to);
+  if (from === undefined) return undefined;
   const [source, target] = [board.folders[from], board.folders[to]];
-  // Values leave production only one at a time.
-  if (!source || leavesProduction(source, target)) return undefined;
   const gaps = rows.filter(({ cells, key }) => {
     const { state, slot } = cells[to];
     const isOwnGap = key === WHOLE || slot.state === "present" || board.changes.has(slot.name);

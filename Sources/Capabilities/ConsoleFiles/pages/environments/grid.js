@@ -71,6 +71,8 @@ export function newGrid(board) {
     lastFocus = { row: target.closest("tr")?.dataset.name, column: target.closest("td, th")?.cellIndex, label: target.ariaLabel };
   });
 
+  const hasSeveralColumns = () => board.folders.length > 1;
+
   /** Reads a cell and redraws, since the read may have found members, a difference or a refusal. */
   async function read(cell) {
     try {
@@ -158,14 +160,14 @@ export function newGrid(board) {
     const name = row.key === WHOLE ? row.entry.name || "(the folder's own name)" : row.key;
     const [first] = linkedCells(row);
     const label = first ? secretLink("a", first, {}, marked(name, text)) : h("span", row.key !== WHOLE && h("span.unseen", `${row.entry.name} `), marked(name, text));
-    const all = row.cells.some(hasValue) && iconButton("reveal", "Reveal or hide the row", () => revealRow(row), { of: rowName(row) });
+    const all = hasSeveralColumns() && row.cells.some(hasValue) && iconButton("reveal", "Reveal or hide the row", () => revealRow(row), { of: rowName(row) });
     const title = h(".cell-value", label, row.members?.length > 0 && h("small", row.isLogin ? "login" : count(row.members.length, "member")));
     return h(
       `tr.${row.key !== WHOLE ? "member" : row.members.length && !row.isLogin ? "object" : ""}`,
       { "data-name": rowName(row), onclick: () => board.pin(row.entry) },
       h("th", { scope: "row" }, h(".cell", title, h(".icon-buttons", all))),
       row.cells.map((_, column) => valueCell(row, column)),
-      h("td.verdict", h(".row", verdict(row), copyButton(row))),
+      hasSeveralColumns() && h("td.verdict", h(".row", verdict(row), copyButton(row))),
     );
   }
 
@@ -189,7 +191,7 @@ export function newGrid(board) {
     [previous, revealers] = [revealers, new Map()];
     closedColumns = board.folders.map((_, column) => rows.every((row) => isLocked(row.cells[column])));
     const heads = board.folders.map((_, column) => columnHead(column, matching));
-    const head = h("thead", h("tr", h("th", { scope: "col" }, "Variable"), heads, h("th.verdict", { scope: "col" }, "Result")));
+    const head = h("thead", h("tr", h("th", { scope: "col" }, "Variable"), heads, hasSeveralColumns() && h("th.verdict", { scope: "col" }, "Result")));
     element.dataset.columns = board.folders.length;
     fill(element, rows.length ? h("table", head, h("tbody", rows.map((row) => tableRow(row, text)))) : whenEmpty);
     if (hadFocus) restoreFocus(hadFocus);

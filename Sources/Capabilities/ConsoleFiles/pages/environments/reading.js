@@ -27,11 +27,13 @@ function chooseApplication(board, groups) {
 
 /** Returns the button that compares `entries`, with its note, or undefined if all are read. */
 export function compareControl(board, entries) {
-  const unread = entries.filter((entry) => entry.slots.some(isUnread));
+  // One column has nothing to compare, but the variables of its own JSON secret are known only once that is read.
+  const isAlone = board.folders.length === 1;
+  const unread = entries.filter((entry) => entry.slots.some(isUnread) && (entry.isOwn || !isAlone));
   const groups = [...Map.groupBy(unread, ({ name, isOwn }) => (isOwn ? "" : applicationIn(board.folders[0], name)))];
   if (!groups.length) return undefined;
   if (groups.length > 1) return [h("small", "Comparing counts as reading."), button("Compare an application…", () => chooseApplication(board, groups))];
   const note = `Counts as reading ${unreadCount(unread)} in the audit trail.`;
-  const label = unread.every(({ isOwn }) => isOwn) ? "List and compare variables" : "Compare values";
+  const label = isAlone ? "List variables" : unread.every(({ isOwn }) => isOwn) ? "List and compare variables" : "Compare values";
   return [h("small", note), button(label, () => board.compare(unread), { "aria-description": note })];
 }

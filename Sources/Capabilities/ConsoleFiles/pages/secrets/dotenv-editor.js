@@ -1,4 +1,4 @@
-// An editor that imports the variables of a pasted or selected .env file as JSON members of a value.
+// An editor that imports the variables of a pasted, dropped or selected .env file as JSON members of a value.
 
 import { button } from "../ui/actions.js";
 import { fill, h, newID, notice } from "../ui/dom.js";
@@ -32,7 +32,7 @@ export function dotenvEditor(text, hint) {
   const status = h(".stack", { role: "status" });
   const area = textarea({ rows: 8, value: pairs ? "" : text, placeholder: "DB_USER=shop\nDB_PASSWORD='…'", oninput: report });
   const untouched = area.value;
-  const chooser = h("input", { type: "file", hidden: true, onchange: load });
+  const chooser = h("input", { type: "file", hidden: true, onchange: loadChosen });
 
   /** The values, as the file has them, that the user has chosen to trim. */
   const trimmed = new Set();
@@ -68,10 +68,24 @@ export function dotenvEditor(text, hint) {
     fill(status, isShown && notice(notes.length ? "warn" : "", `Found ${count(variables.size, "variable")}.`, lines(notes)), whiteSpaceNotice(variables));
   }
 
-  async function load() {
+  function loadChosen() {
     const [file] = chooser.files;
     // Reset the input; otherwise selecting the same file again after fixing it would fire no event.
     chooser.value = "";
+    return load(file);
+  }
+
+  /** Takes a dropped file, which the browser would otherwise open in place of the console. Dragged text is left alone. */
+  function onDrag(event) {
+    if (!event.dataTransfer.types.includes("Files")) return;
+    event.preventDefault();
+    if (event.type !== "drop") return;
+    const { files } = event.dataTransfer;
+    if (files.length > 1) fill(status, notice("bad", "You dropped several files. Drop one at a time."));
+    else load(files[0]);
+  }
+
+  async function load(file) {
     try {
       if (file) typeInto(area, await textOfFile(file));
     } catch (error) {
@@ -96,7 +110,7 @@ export function dotenvEditor(text, hint) {
 
   report();
   hint ??= `Each variable becomes a key of this secret.${pairs?.length ? " The other keys stay." : ""}`;
-  const element = h(".stack", field("Paste a .env file", area, hint), button("Choose a file", () => chooser.click()), chooser, status);
+  const element = h(".stack", { ondragover: onDrag, ondrop: onDrag }, field("Paste a .env file", area, hint), button("Choose a file", () => chooser.click()), chooser, status);
   return { element, read, paste };
 }
 
