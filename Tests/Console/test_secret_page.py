@@ -142,7 +142,7 @@ def test_value_is_edited_compared_and_rolled_back(console, node, sm, user, name)
     console.assert_text(old, new)
     console.assert_no_text(token)
     console.press("Close", f"Make current {first}")
-    expect(console.row(first)).to_contain_text("AWSCURRENT")
+    expect(console.row(first)).to_contain_text("Current")
     assert value_of(sm, name) == text
 
 

@@ -2,10 +2,11 @@
 
 import { missingRight } from "../api/rights.js";
 import { all, secrets } from "../api/services.js";
+import { isApplicationSecret, stageOf } from "../environments/stages.js";
 import { ask, button, changeButton } from "../ui/actions.js";
 import { callerName } from "../ui/callers.js";
 import { fill, h } from "../ui/dom.js";
-import { badge, card, inPages, quiet, rowActions, table, time } from "../ui/layout.js";
+import { badge, card, inPages, link, quiet, rowActions, table, time } from "../ui/layout.js";
 import { makerOf, trailProblem } from "./activity.js";
 import { needs } from "./needs.js";
 import { compareValues } from "./value-view.js";
@@ -13,13 +14,29 @@ import { checkAddress, currentVersion, fetchValue, rotationWarning } from "./val
 
 const PAGE_SIZE = 10;
 
-const labelBadge = (label) => badge(label, label === "AWSCURRENT" ? "good" : "");
+const LABEL_NAMES = new Map([["AWSCURRENT", "Current"], ["AWSPREVIOUS", "Previous"], ["AWSPENDING", "Pending"], ["CONCLAVE_EDIT", "Draft"]]);
+
+/** Renders a version's labels in plain words, with the API's names as tooltips. */
+function labelBadges({ VersionStages: labels = [] }) {
+  // A finished rotation or edit can leave its label behind, which then means nothing.
+  const wasCurrent = labels.includes("AWSCURRENT") || labels.includes("AWSPREVIOUS");
+  const shown = labels.filter((label) => !wasCurrent || !["AWSPENDING", "CONCLAVE_EDIT"].includes(label));
+  return shown.map((label) => Object.assign(badge(LABEL_NAMES.get(label) ?? label, label === "AWSCURRENT" ? "good" : ""), { title: label }));
+}
+
+/** Links to the history of the secret's application, if its name has an environment. */
+function historyLink({ Name }) {
+  const [parent, stage] = [Name.replace(/[^/]*$/, ""), stageOf(`${Name}/`)];
+  const isWholeEnvironment = (stage?.isSegment && stage.root === stage.folder) || isApplicationSecret(parent, Name.slice(parent.length));
+  const near = isWholeEnvironment ? `${Name}/` : parent;
+  return parent && stageOf(near) && link("History of the application", "environments", "history", { near });
+}
 
 export async function versionsTab(secret) {
   const versions = await all(secrets, "ListSecretVersionIds", "Versions", { SecretId: secret.ARN, IncludeDeprecated: true });
   const mayMove = secret.isEditable && !(await missingRight(needs(secret, "UpdateSecretVersionStage")));
   const about = mayMove && !secret.RotationLambdaARN && versions.length > 1 && quiet("“Make current” takes effect at once. It changes no password in a database.");
-  return card("Versions", [], about, await inPages(versions.toReversed(), PAGE_SIZE, (some) => versionsTable(secret, some)));
+  return card("Versions", historyLink(secret), about, await inPages(versions.toReversed(), PAGE_SIZE, (some) => versionsTable(secret, some)));
 }
 
 function versionsTable(secret, versions) {
@@ -28,9 +45,9 @@ function versionsTable(secret, versions) {
   const note = h(".stack");
   nameMakers(secret, unnamed).catch((error) => fill(note, h("small", "Only the audit trail knows who made the others."), trailProblem(error)));
   const columns = {
-    Version: (version) => [h("code", version.VersionId), h(".row", version.VersionStages?.map(labelBadge))],
-    Created: (version) => time(version.CreatedDate),
+    Stored: (version) => h(".row", time(version.CreatedDate), labelBadges(version)),
     "Made by": (version) => makers.get(version),
+    "Version ID": (version) => h("small", version.VersionId),
     Actions: (version) => actions(secret, version.VersionId),
   };
   return [table(versions, columns, "The secret has no value yet. Give it one under Overview."), note];

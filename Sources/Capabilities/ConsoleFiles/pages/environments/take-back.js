@@ -1,0 +1,155 @@
+// Reviews a change of an application's history, and takes it back.
+//
+// A value goes back as in `conclave secret rollback`: the label AWSCURRENT moves, and only from the version that the
+// user has seen. That needs no read of a value, and the audit trail tells it from an edit.
+
+import { secrets, unless } from "../api/services.js";
+import { isReplica } from "../secrets/badges.js";
+import { needs } from "../secrets/needs.js";
+import { compareValues } from "../secrets/value-view.js";
+import { currentVersion, fetchValue, pendingVersion } from "../secrets/value.js";
+import { ask, button, tell } from "../ui/actions.js";
+import { callerName } from "../ui/callers.js";
+import { h, notice } from "../ui/dom.js";
+import { count, link, quiet, time } from "../ui/layout.js";
+import { versionsOf } from "./history-feed.js";
+
+/**
+ * @import { Line } from "./history-feed.js"
+ * @import { Change, Secret, Version } from "./history-replay.js"
+ * @typedef {"UpdateSecretVersionStage" | "DeleteSecret" | "RestoreSecret"} Operation
+ */
+
+const RECOVERY_DAYS = 30;
+const LATER_SHOWN = 5;
+const CHANGED =
+  "Somebody has changed this variable meanwhile, so nothing was taken back. Close this dialog to see their change.";
+
+/** @type {(line: Line) => string | undefined} The version that was current when the history was loaded. */
+const seenVersion = ({ variable }) => currentVersion({ VersionIdsToStages: variable.secret?.SecretVersionsToStages });
+
+/** @type {(line: Line) => Operation | undefined} Returns the call that undoes a change, unless none is left to undo. */
+export function undoingCall(line) {
+  const { secret, isUnlisted } = line.variable;
+  if (!secret || isUnlisted) return undefined;
+  const isLastOfKind = !line.later.some(({ kind }) => kind === line.kind);
+  if (secret.DeletedDate) return line.kind === "deleted" && isLastOfKind ? "RestoreSecret" : undefined;
+  if (line.kind === "created" || (line.kind === "restored" && isLastOfKind)) return "DeleteSecret";
+  return line.before && line.before !== seenVersion(line) ? "UpdateSecretVersionStage" : undefined;
+}
+
+/**
+ * Describes the secret anew, and returns it with the `reason` why the change cannot be taken back, if there is one.
+ * @type {(line: Line, seen: Secret) => Promise<{ secret: any, reason?: string, advice?: unknown, isStale?: boolean }>}
+ */
+async function check(line, seen) {
+  const secret = await unless("ResourceNotFound", secrets("DescribeSecret", { SecretId: seen.ARN }));
+  if (!secret)
+    return { secret, reason: "The secret was deleted for good, so nothing can be taken back.", isStale: true };
+  if (isReplica(secret) || secret.CrossAccountPrimary) {
+    const place = isReplica(secret) ? secret.PrimaryRegion : "the account that has the primary";
+    return { secret, reason: `This secret is a replica. Take the change back in ${place}.` };
+  }
+  if (secret.RotationEnabled || pendingVersion(secret)) {
+    const reason =
+      "This secret rotates, so an older value may no longer work: its database would keep the new password. Change it on its Rotation tab.";
+    return { secret, reason, advice: link("Open its Rotation tab", "secrets", secret.Name, "rotation") };
+  }
+  if (currentVersion(secret) !== seenVersion(line) || Boolean(secret.DeletedDate) !== Boolean(seen.DeletedDate)) {
+    return { secret, reason: CHANGED, isStale: true };
+  }
+  if (undoingCall(line) === "DeleteSecret" && secret.ReplicationStatus?.length) {
+    const advice = link("Open its Replication tab", "secrets", secret.Name, "replication");
+    return { secret, reason: "This secret has replicas, so it cannot be deleted. Remove them first.", advice };
+  }
+  return { secret };
+}
+
+/** @type {(secret: Secret, from: string, to: string, about: string) => Promise<void>} */
+export const compareVersions = (secret, from, to, about) =>
+  compareValues(
+    () => fetchValue(secret, from),
+    () => fetchValue(secret, to),
+    about,
+    needs(secret, "GetSecretValue"),
+  );
+
+/** @type {(line: Line, describe: (change: Change) => unknown) => unknown} */
+function laterNotice({ later }, describe) {
+  const changes = later.filter(({ kind }) => ["changed", "tookBack", "rotated"].includes(kind)).reverse();
+  const items = changes.slice(0, LATER_SHOWN).map((change) => h("li", describe(change), ", ", time(change.at)));
+  return (
+    items.length > 0 && notice("warn", `This also undoes ${count(changes.length, "later change")}.`, h("ul", items))
+  );
+}
+
+/** @type {(line: Line, secret: Secret, old: Version) => unknown[]} */
+function valueReview(line, secret, old) {
+  const author = old.ConclaveCreatedBy && ` by ${callerName(old.ConclaveCreatedBy)}`;
+  const about = "From the current value to the one that comes back.";
+  const compare = () => compareVersions(secret, seenVersion(line) ?? "", old.VersionId, about);
+  const options = { tone: "", of: undefined, needs: needs(secret, "GetSecretValue") };
+  return [
+    h(
+      "p",
+      h("strong", secret.Name),
+      " gets back the whole value that was stored on ",
+      time(old.CreatedDate),
+      author,
+      ".",
+    ),
+    line.isBeforeGuessed &&
+      quiet(
+        "That is the next older version. Without the audit trail, it is not certain that it was in use before this change.",
+      ),
+    secret.RotationLambdaARN &&
+      notice("warn", "This secret used to rotate.", h("p", "Its database may refuse the older password.")),
+    h(".row", button("Compare values", compare, options), h("small", "Comparing counts as reading.")),
+  ];
+}
+
+/**
+ * Opens the review of a line for which `undoingCall` has a result. `describe` renders a change as a sentence.
+ * @type {(line: Line, seen: Secret, describe: (change: Change) => unknown) => Promise<void>}
+ */
+export async function takeBack(line, seen, describe) {
+  const [title, operation] = ["Take back this change?", undoingCall(line)];
+  let state = await check(line, seen);
+  /** @param {HTMLElement} dialog */
+  const reloadIfStale = (dialog) =>
+    dialog.addEventListener("close", () => state.isStale && dispatchEvent(new Event("refresh")));
+  const isMove = operation === "UpdateSecretVersionStage";
+  const old = isMove && !state.reason && (await versionsOf(seen)).find(({ VersionId }) => VersionId === line.before);
+  if (isMove && !old)
+    state.reason ??=
+      "The value from before this change is gone: a secret keeps about 100 versions. Enter the value again under Variables.";
+  if (state.reason)
+    return reloadIfStale(
+      tell("This change cannot be taken back", h("p", state.reason), state.advice && h("p", state.advice)),
+    );
+
+  const move = { VersionStage: "AWSCURRENT", MoveToVersionId: line.before, RemoveFromVersionId: seenVersion(line) };
+  const members = isMove ? move : operation === "DeleteSecret" && { RecoveryWindowInDays: RECOVERY_DAYS };
+  async function change() {
+    state = await check(line, seen);
+    if (state.reason) throw new Error(state.reason);
+    try {
+      await secrets(operation, { SecretId: seen.ARN, ...members });
+    } catch (error) {
+      // After any other error, such as a lost answer, the call itself may have made the change.
+      if (/** @type {{ code?: string }} */ (error).code !== "InvalidParameter") throw error;
+      state = await check(line, seen);
+      throw state.reason ? new Error(state.reason) : error;
+    }
+  }
+
+  const name = h("strong", seen.Name);
+  const deletion = ` will be deleted, and applications cannot read it from then on. You can restore it for ${RECOVERY_DAYS} days.`;
+  const effect = old
+    ? valueReview(line, state.secret, old)
+    : h("p", name, operation === "DeleteSecret" ? deletion : " will be restored, with its last value.");
+  const content = [quiet(describe(line), ", ", time(line.at), "."), effect, laterNotice(line, describe)];
+  const tone = operation === "DeleteSecret" ? "bad" : "";
+  const done = "The change is taken back.";
+  reloadIfStale(ask({ title, content, label: "Take back", tone, needs: undefined, change, done, next: undefined }));
+}

@@ -1,0 +1,318 @@
+"""An application's History tab, and taking a change back."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from browser import HOSTILE, Console
+from looks import check_accessibility
+from playwright.sync_api import expect
+from rotating import begin_rotation, finish_rotation
+
+from support.audit import AUDITED, wait_until_anchored
+from support.copies import OldSnapshot
+from support.functions import register
+from support.grants import Person, access, node_with_sign_in
+from support.marks import LONG
+from support.node import Node
+from support.regions import HOME
+from support.sign_in import MockProvider
+from support.trail_gaps import prune_trail
+from support.waiting import wait_for
+
+INCOMPLETE = "These results may be incomplete."
+
+
+@pytest.fixture(scope="module")
+def provider(tmp_path_factory):
+    with MockProvider(tmp_path_factory.mktemp("provider")) as provider:
+        yield provider
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory, provider):
+    """A node of its own, since rotations and sign-in affect a whole account."""
+    with node_with_sign_in(tmp_path_factory.mktemp("history"), provider) as node:
+        yield node
+
+
+@pytest.fixture(scope="module")
+def sm(node):
+    return node.client()
+
+
+def as_root(console: Console) -> Console:
+    console.expand("Use an access key")
+    return console.sign_in()
+
+
+def show(console: Console, name: str) -> Console:
+    console.go("environments", "history", folders=f"dev/{name}/ prod/{name}/")
+    return console
+
+
+def assert_lines(console: Console, *lines: str) -> None:
+    expect(console.active_area.locator("tbody .sentence")).to_have_text(list(lines))
+
+
+def take_back(console: Console, text: str) -> None:
+    """Opens the review of the newest line with `text`."""
+    console.row(text).first.get_by_role("button", name="Take back").click()
+
+
+def move(sm, secret: str, to: str, away_from: str) -> None:
+    sm.update_secret_version_stage(
+        SecretId=secret, VersionStage="AWSCURRENT", MoveToVersionId=to, RemoveFromVersionId=away_from
+    )
+
+
+def edit(sm, secret: str, value: str, loses_race: bool = False) -> str:
+    """Makes the calls of the console's editor and of `conclave secret edit`."""
+    old = sm.get_secret_value(SecretId=secret)["VersionId"]
+    move(sm, secret, old, old)
+    new = sm.put_secret_value(SecretId=secret, SecretString=value, VersionStages=["CONCLAVE_EDIT"])["VersionId"]
+    if not loses_race:
+        move(sm, secret, new, old)
+    sm.update_secret_version_stage(SecretId=secret, VersionStage="CONCLAVE_EDIT", RemoveFromVersionId=new)
+    return new
+
+
+def value_of(sm, secret: str) -> str:
+    return sm.get_secret_value(SecretId=secret)["SecretString"]
+
+
+def calls(console: Console) -> Counter:
+    return Counter(request.headers.get("x-amz-target", "").split(".")[-1] for request in console.requests)
+
+
+def test_each_change_is_one_line_and_can_be_taken_back(window, node, sm, name):
+    key, url = f"prod/{name}/API_KEY", f"dev/{name}/URL"
+    first = sm.create_secret(Name=key, SecretString=HOSTILE)["VersionId"]
+    second = edit(sm, key, "second")
+    move(sm, key, second, first)
+    edit(sm, key, "never current", loses_race=True)
+    with pytest.raises(sm.exceptions.InvalidParameterException):
+        move(sm, key, first, "0" * 32)
+    sm.update_secret(SecretId=key, Description="no new value")
+    sm.restore_secret(SecretId=key)
+    sm.delete_secret(SecretId=f"dev/{name}/NEVER_EXISTED", ForceDeleteWithoutRecovery=True)
+    sm.create_secret(Name=url, SecretString="x")
+    sm.create_secret(Name=f"dev/{name}-other/URL", SecretString="x")
+    for _ in range(2):
+        sm.put_secret_value(SecretId=key, SecretString="third", ClientRequestToken="t" * 32)
+    lines = ["root changed API_KEY", "root created URL", "root changed API_KEY", "root created API_KEY"]
+
+    console = show(as_root(window(node).load()), name)
+    assert_lines(console, *lines)
+    assert not re.search(f"{first}|{second}|AWS[A-Z]|CONCLAVE_EDIT|incomplete", console.active_area.inner_text())
+    console.row("changed API_KEY").last.get_by_role("button", name="Take back").click()
+    console.assert_text("This also undoes 1 later change.")
+    assert not calls(console)["GetSecretValue"]
+    console.press("Compare values", "Reveal The whole value")
+    console.assert_text("third", HOSTILE)
+    console.press("Close", "Take back")
+    assert_lines(console, "root took back a change of API_KEY", *lines)
+    assert value_of(sm, key) == HOSTILE
+
+    console.choose("Environment", "dev")
+    assert_lines(console, "root created URL")
+    console.choose("Environment", "All")
+    for text in ("api", "API_KEY"):
+        console.enter("Variable", text)
+        console.press("Filter")
+        expect(console.row("API_KEY")).to_have_count(4)
+        expect(console.row("URL")).to_have_count(0)
+
+
+@LONG
+def test_creations_deletions_and_a_json_application(window, node, sm, name):
+    whole, flag = f"dev/{name}", f"prod/{name}/FLAG"
+    sm.create_secret(Name=f"prod/{name}/OLD", SecretString="x")
+    sm.delete_secret(SecretId=f"prod/{name}/OLD", ForceDeleteWithoutRecovery=True)
+    sm.create_secret(Name=whole, SecretString=json.dumps({"A": "1", HOSTILE: "1"}))
+    edit(sm, whole, json.dumps({"A": "1", HOSTILE: "2"}))
+    sm.create_secret(Name=flag, SecretString="on")
+    console = as_root(window(node).load("secrets", whole, "versions"))
+    console.assert_text("Current", "Previous")
+    console.assert_no_text("AWSPREVIOUS")
+    check_accessibility(console, "versions")
+    console.follow("History of the application")
+    console.press(f"Compare {whole} in dev")
+    expect(console.active_area.locator("td:nth-child(-n + 2)")).to_have_text(["A", "Same", HOSTILE, "Changed"])
+    console.press("Close")
+
+    take_back(console, "created FLAG")
+    console.assert_text(f"{flag} will be deleted")
+    console.press("Take back")
+    take_back(console, "root deleted FLAG")
+    assert "DeletedDate" in sm.describe_secret(SecretId=flag)
+    console.press("Take back")
+    newer = [f"root {verb} FLAG" for verb in ("restored", "deleted", "created")]
+    older = [f"root changed {whole}", f"root created {whole}", "root permanently deleted OLD", "root created OLD"]
+    assert_lines(console, *newer, *older)
+    assert value_of(sm, flag) == "on"
+    check_accessibility(console, "history")
+
+
+@LONG
+def test_a_change_by_somebody_else_is_not_overwritten(window, node, sm, name):
+    key = f"prod/{name}/KEY"
+    sm.create_secret(Name=key, SecretString="first")
+    edit(sm, key, "second")
+    console = show(as_root(window(node).load()), name)
+    edit(sm, key, "before the review")
+    take_back(console, "changed KEY")
+    console.assert_text("Somebody has changed this variable meanwhile")
+    console.press("Close")
+    expect(console.row("changed KEY")).to_have_count(2)
+
+    def change_first(route):
+        if route.request.headers.get("x-amz-target", "").endswith("UpdateSecretVersionStage"):
+            edit(sm, key, "after the last check")
+        route.continue_()
+
+    console.row("changed KEY").last.get_by_role("button", name="Take back").click()
+    check_accessibility(console, "take-back")
+    console.page.route(f"{node.endpoint}/", change_first)
+    console.press("Take back")
+    console.assert_text("Somebody has changed this variable meanwhile")
+    assert value_of(sm, key) == "after the last check"
+
+
+@LONG
+def test_a_rotation_is_one_line_and_is_not_taken_back(window, node, sm, name):
+    finish_rotation(node, begin_rotation(node, f"prod/{name}/DB"))
+    key = f"prod/{name}/KEY"
+    sm.create_secret(Name=key, SecretString="first")
+    edit(sm, key, "second")
+    console = show(as_root(window(node).load()), name)
+    assert_lines(console, "root changed KEY", "root created KEY", "root rotated DB", "root created DB")
+    take_back(console, "rotated DB")
+    console.assert_text("This secret rotates")
+    expect(console.control("Open its Rotation tab", "link")).to_have_attribute("href", re.compile("DB/rotation$"))
+    console.press("Close")
+
+    take_back(console, "changed KEY")
+    console.assert_text("gets back the whole value")
+    rules = {"AutomaticallyAfterDays": 30}
+    sm.rotate_secret(SecretId=key, RotationLambdaARN=register(node), RotationRules=rules, RotateImmediately=False)
+    console.press("Take back")
+    console.assert_text("This secret rotates")
+    assert value_of(sm, key) == "second"
+
+
+@LONG
+def test_a_team_member_sees_versions_and_takes_back_with_a_write_grant(window, node, provider, sm, name):
+    access(node, "grant", "--team", name, "--write", f"dev/{name}/*")
+    access(node, "grant", "--team", name, "--read", f"prod/{name}/*")
+    ben = Person(node, provider, name, email="ben@example.org")
+    key = f"dev/{name}/KEY"
+    finish_rotation(node, begin_rotation(node, f"prod/{name}/DB"))
+    sm.create_secret(Name=key, SecretString="first")
+    edit(ben.sm, key, "second")
+    console = window(node).load().sign_in_as(provider, ben.subject)
+    failures = []
+    console.page.on("response", lambda answer: answer.status >= 400 and failures.append(answer))
+    lines = ["ben@example.org changed KEY", "root created KEY", "The cluster rotated DB", "root created DB"]
+
+    assert_lines(show(console, name), *lines)
+    console.assert_text("You may not read the audit trail.", "You cannot take back changes in prod.")
+    expect(console.control("Take back DB in prod")).to_have_count(0)
+    take_back(console, "changed KEY")
+    console.press("Take back")
+    assert_lines(console, "Somebody took back a change of KEY", *lines)
+    assert value_of(sm, key) == "first"
+    check_accessibility(console, "history-team")
+    for line in ("took back", "created KEY", "deleted KEY"):
+        take_back(console, line)
+        console.press("Take back")
+    assert_lines(console, *lines)
+    assert value_of(sm, key) == "second"
+    console.go("environments", "history", folders=f"dev/{name}/ staging/{name}/")
+    console.assert_text("You may not see the variables of staging")
+    assert not failures and not calls(console)["SearchAuditRecords"]
+
+
+@LONG
+def test_pages_have_each_change_once_and_list_few_versions(window, node, sm, name):
+    names = [f"V{number:03}" for number in range(180)]
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(lambda each: sm.create_secret(Name=f"dev/{name}/{each}", SecretString="x"), names))
+        # The edits fill more than one page of the audit trail.
+        list(pool.map(lambda each: edit(sm, f"dev/{name}/{each}", "y"), names[:110]))
+    console = as_root(window(node).load())
+    console.active_area.wait_for()
+    console.requests.clear()
+    show(console, name).assert_text("Page 1")
+    assert calls(console)["ListSecretVersionIds"] <= 104
+    seen = []
+    while True:
+        seen += console.active_area.locator("tbody .sentence").all_text_contents()
+        console.assert_no_text("Not in the audit trail")
+        if console.control("Next page").is_disabled():
+            break
+        console.press("Next page")
+        console.active_area.wait_for()
+    assert sorted(seen[:110]) == [f"root changed {each}" for each in names[:110]]
+    assert sorted(seen[110:]) == [f"root created {each}" for each in names]
+    assert calls(console)["SearchAuditRecords"] == 2
+
+
+@LONG
+@pytest.mark.parametrize("fault", ["pruned", "restored"])
+def test_versions_that_the_trail_lacks_are_listed(window, tmp_path, request, fault):
+    node = Node(tmp_path, options=AUDITED)
+    request.addfinalizer(node.end)
+    node.init()
+    node.start().client().create_secret(Name="prod/shop/KEY", SecretString="first")
+    edit(node.client(), "prod/shop/KEY", "second")
+    if fault == "pruned":
+        prune_trail(node)
+    else:
+        # A snapshot has the records that are not anchored yet.
+        wait_until_anchored(node)
+        snapshot = OldSnapshot(node, tmp_path / "snapshot")
+        request.addfinalizer(snapshot.end)
+        node.stop()
+        node = snapshot.restore(None, *AUDITED).start()
+    edit(node.client(), "prod/shop/KEY", "third")
+    console = show(window(node).load().sign_in(), "shop")
+    assert_lines(console, "root changed KEY", "root changed KEY", "root created KEY")
+    console.assert_text(INCOMPLETE)
+    expect(console.row("Not in the audit trail")).to_have_count(2)
+
+
+@LONG
+def test_a_replica_without_a_trail_takes_nothing_back(window, regions, name):
+    regions.create_replicated(f"prod/{name}/KEY", "first")
+    regions.home.client().put_secret_value(SecretId=f"prod/{name}/KEY", SecretString="second")
+    wait_for(lambda: value_of(regions.away.client(), f"prod/{name}/KEY") == "second", 30, "the replica's new value")
+    console = show(window(regions.away).load().sign_in(), name)
+    console.assert_text("keeps no audit trail", f"made, recorded and taken back in {HOME}")
+    take_back(console, "KEY")
+    console.assert_text(f"This secret is a replica. Take the change back in {HOME}.")
+
+
+@LONG
+def test_a_version_that_is_gone_is_not_offered(window, node, sm, name):
+    key = f"prod/{name}/KEY"
+    first = sm.create_secret(Name=key, SecretString="first")["VersionId"]
+    edit(sm, key, "second")
+    console = show(as_root(window(node).load()), name)
+
+    def drop_first_version(route):
+        """A node drops a version only after a day."""
+        if not route.request.headers.get("x-amz-target", "").endswith("ListSecretVersionIds"):
+            return route.continue_()
+        versions = sm.list_secret_version_ids(SecretId=key)["Versions"]
+        kept = [{**each, "CreatedDate": each["CreatedDate"].timestamp()} for each in versions]
+        answer = {"Versions": [each for each in kept if each["VersionId"] != first]}
+        return route.fulfill(body=json.dumps(answer, default=str), content_type="application/json")
+
+    console.page.route(f"{node.endpoint}/", drop_first_version)
+    take_back(console, "changed KEY")
+    console.assert_text("The value from before this change is gone")
