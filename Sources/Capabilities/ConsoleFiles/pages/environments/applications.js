@@ -33,8 +33,8 @@ export function noApplicationsCard(isComplete) {
 }
 
 /** Renders the first applications of a result of `findApplications`. */
-export function applicationsSection({ applications, isComplete }) {
-  const all = link(isComplete && applications.length > SHOWN_AT_HOME ? `All ${applications.length} applications` : "All applications", "environments");
+export function applicationsSection({ applications, isComplete, hasMore }) {
+  const all = link(isComplete && !hasMore && applications.length > SHOWN_AT_HOME ? `All ${applications.length} applications` : "All applications", "environments");
   const cards = applications.slice(0, SHOWN_AT_HOME).map((each) => applicationCard(each, "h3"));
   return h("section.stack.home-part", h(".row.spread", h("h2", "Applications"), all), h(".applications", cards));
 }

@@ -63,7 +63,7 @@ export async function boardPage(askedFolders, fresh) {
   let [view, start, applications, matching] = ["All", 0, [], []];
   let latestLoad, latestDraw, typingTimer, openEditor;
 
-  const chooser = select({}, { onchange: () => open(chooser.value.split(" ")).catch(showFailure) });
+  const chooser = select({}, { onfocus: discoverAll, onchange: () => open(chooser.value.split(" ")).catch(showFailure) });
   const filter = input({ type: "search", maxlength: 512, placeholder: "Filter by name", oninput: onTyping });
   const views = h(".row.views", { role: "group", "aria-label": "Show" });
   const [reading, progress, failure] = [h(".row.reading"), h(".row", { role: "status" }), h("div", { role: "alert" })];
@@ -71,7 +71,7 @@ export async function boardPage(askedFolders, fresh) {
   const stagedBar = h(".staged-bar.row.spread", { role: "region", "aria-label": "Staged changes", hidden: true });
   const [steps, hiddenColumns] = [h(".next-steps", { role: "status" }), h(".hidden-columns")];
   let suggested = discover();
-  const choose = () => chooseFolders(board.folders, suggested.then(({ known }) => known), open);
+  const choose = () => chooseFolders(board.folders, discoverAll().then(({ known }) => known), open);
   const refresher = button("Refresh", () => board.entries && open(board.folders).catch(showFailure));
   const fields = [field("Application", chooser), button("Choose folders", choose), field("Filter", filter), refresher];
   // On a phone the filters and the views are folded away, and this line sums them up.
@@ -87,15 +87,21 @@ export async function boardPage(askedFolders, fresh) {
 
   const showFailure = (error) => fill(failure, problem(error));
 
-  async function discover() {
-    const found = await findApplications().catch(() => ({ applications: [], known: [] }));
+  async function discover(options) {
+    const found = await findApplications(options).catch(() => ({ applications: [], known: [] }));
     applications = found.applications;
     drawChooser();
     return found;
   }
 
+  /** The page opens with only the first of very many applications. */
+  function discoverAll() {
+    suggested = suggested.then((found) => (found.hasMore ? discover({ findsAll: true }) : found));
+    return suggested;
+  }
+
   async function addEnvironment() {
-    const known = (await suggested).applications.flatMap(({ environments }) => environments);
+    const known = (await discoverAll()).applications.flatMap(({ environments }) => environments);
     await newEnvironment(board, known, async (folders, folder) => {
       filter.value = "";
       await open(folders);

@@ -5,7 +5,7 @@ import { missingRight } from "../api/rights.js";
 import { draftAddress } from "../drafts.js";
 import { load } from "../frame.js";
 import { button, say } from "../ui/actions.js";
-import { h } from "../ui/dom.js";
+import { fill, h } from "../ui/dom.js";
 import { asFolder } from "../ui/folders.js";
 import { address, asked, count, heading, link, quiet } from "../ui/layout.js";
 import { applicationCard, newApplicationButton, noApplicationsCard, queryOf } from "./applications.js";
@@ -16,23 +16,38 @@ import { checkedFolders, chooseFolders } from "./folders.js";
 
 const PAGE_SIZE = 60;
 
-function applicationList(applications) {
-  return searchable("Search applications", {
-    find: (text) => applications.filter(({ name }) => matches(text, name)),
-    draw: (some) => (some.length ? h(".applications", some.map((each) => applicationCard(each, "h2"))) : quiet("No application matches.")),
-    total: (rows) => count(rows.length, "application"),
-    pageSize: PAGE_SIZE,
-  });
+const incompleteNote = ({ isComplete }) => !isComplete && "There are too many folders to search them all, so applications may be missing. ";
+
+/** Of very many applications, the list has the first ones until the user searches or asks for all. */
+async function applicationList(found, note) {
+  async function findAll() {
+    if (found.hasMore) found = await findApplications({ findsAll: true });
+    fill(note, incompleteNote(found));
+  }
+
+  async function find(text) {
+    if (text) await findAll();
+    return found.applications.filter(({ name }) => matches(text, name));
+  }
+
+  const draw = (some) => (some.length ? h(".applications", some.map((each) => applicationCard(each, "h2"))) : quiet("No application matches."));
+  const total = (rows) => (found.hasMore ? [`The first ${count(rows.length, "application")} `, showAll] : count(rows.length, "application"));
+  const list = () => searchable("Search applications", { find, draw, total, pageSize: PAGE_SIZE });
+  const showAll = button("Show all", () => findAll().then(async () => fill(element, await list())), { tone: "plain" });
+  const element = h(".stack", await list());
+  return element;
 }
 
 async function applicationsPage() {
-  const [{ applications, known, isComplete }, lacksCreating] = await Promise.all([findApplications(), missingRight(["secretsmanager:CreateSecret"])]);
+  const [found, lacksCreating] = await Promise.all([findApplications(), missingRight(["secretsmanager:CreateSecret"])]);
+  const { applications, known, isComplete } = found;
+  const note = h("span", incompleteNote(found));
   const show = (folders) => (location.hash = address("environments", queryOf(folders)));
   const actions = [button("Choose folders", () => chooseFolders([], Promise.resolve(known), show)), newApplicationButton()];
   return [
     heading("Environments", { below: "Open an application to see its environments side by side.", actions }),
-    applications.length ? await applicationList(applications) : noApplicationsCard(isComplete),
-    h("small", !isComplete && "There are too many folders to search them all, so applications may be missing. ", link("Browse all secrets", "secrets")),
+    applications.length ? await applicationList(found, note) : noApplicationsCard(isComplete),
+    h("small", note, link("Browse all secrets", "secrets")),
     lacksCreating && h("small", `You may not create an application or an environment. ${WHOM_TO_ASK} its folder.`),
   ];
 }

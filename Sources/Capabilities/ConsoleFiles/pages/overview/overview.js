@@ -25,7 +25,7 @@ const EXPIRING_SHOWN = 6;
 const WEEK_MILLISECONDS = 7 * 86_400_000;
 
 export async function overviewPage() {
-  const finding = findApplications("", SEARCH_CALLS_MAX).catch((error) => ({ applications: [], error }));
+  const finding = findApplications({ callsMax: SEARCH_CALLS_MAX }).catch((error) => ({ applications: [], error }));
   // The page waits briefly for the search, so that it usually appears in its final layout.
   const briefly = Promise.race([finding, new Promise((resolve) => setTimeout(resolve, SEARCH_WAIT_MILLISECONDS))]);
   let [first, listed, hasClusterPage] = await Promise.all([load(), lastChanged(), isOffered("cluster"), briefly]);
