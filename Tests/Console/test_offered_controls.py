@@ -22,7 +22,7 @@ AUDITING = [
 ]
 # The labels of buttons that need no right beyond that of their page. Give any other button `needs`.
 HARMLESS = re.compile(
-    r"Copy( name| ARN)?|Choose folders|Compare folders|Refresh|Search|Details|Export CSV|Zoom in|Show .*|Open"
+    r"Copy( name| ARN)?|Choose folders|Compare folders|Refresh|Search|Filter|Details|Export CSV|Zoom in|Show .*|Open"
     r"|How to .*|Previous|Next"
 )
 LABELS = "buttons => buttons.map(button => button.textContent || button.title + ' (icon)')"

@@ -38,3 +38,7 @@ export function grantsText(patterns) {
 /** @param {string} folder */
 export const creationRefusal = (folder) =>
   new Error(`You may not create secrets in ${folder}. ${WHOM_TO_ASK} ${folder}*.`);
+
+/** @param {string} name */
+export const jsonRefusal = (name) =>
+  new Error(`You may not create the JSON secret ${name}. ${WHOM_TO_ASK} it, or store one secret per variable.`);

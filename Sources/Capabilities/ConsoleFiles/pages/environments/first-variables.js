@@ -1,6 +1,6 @@
 // Takes and stages the first variables of a new application: a .env file, or one variable.
 
-import { dotenvEditor, variablesOf } from "../secrets/dotenv-editor.js";
+import { dotenvEditor, layoutChooser, variablesOf } from "../secrets/dotenv-editor.js";
 import { generator } from "../secrets/generator.js";
 import { switcher } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
@@ -8,41 +8,51 @@ import { field, input, textarea, typeInto } from "../ui/forms.js";
 import { submitByEnter } from "../ui/pairs.js";
 import { valueField } from "../ui/white-space.js";
 import { DOTENV_ORIGIN, newChange, stage } from "./changes.js";
-import { WHOLE } from "./values.js";
+import { importedMembers, WHOLE } from "./values.js";
+
+/** @typedef {{ variables: Map<string, string>, isSeparate: boolean, origin?: object }} Input */
 
 const [FROM_FILE, FROM_VARIABLE] = ["A .env file", "One variable"];
 
 /** Returns the fields for the first variables as `element`, and `read`, which returns them and their origin. */
 export function variablesEditor() {
-  const file = dotenvEditor("", "You can also drop the file here. Each variable becomes a secret.");
+  const file = dotenvEditor("", "You can also drop the file here.");
+  const layout = layoutChooser(true, () => {});
   const name = /** @type {HTMLInputElement} */ (input({ maxlength: 255, placeholder: "DATABASE_URL" }));
   const value = /** @type {HTMLTextAreaElement} */ (textarea({ rows: 1, onkeydown: submitByEnter }));
   const generate = generator().button((/** @type {string} */ text) => typeInto(value, text), "a value");
   const single = h(".stack", field("Variable", name, undefined), valueField("Value", value), h(".row", generate));
   const choice = switcher("Start with", [FROM_FILE, FROM_VARIABLE], FROM_FILE, (/** @type {string} */ chosen) => {
     single.hidden = chosen === FROM_FILE;
-    file.element.hidden = !single.hidden;
+    file.element.hidden = layout.element.hidden = !single.hidden;
   });
 
-  /** @returns {{ variables: Map<string, string>, origin?: object }} */
+  /** @returns {Input} */
   function read() {
-    if (single.hidden) return { variables: variablesOf(file.read(false)), origin: DOTENV_ORIGIN };
+    if (single.hidden)
+      return { variables: variablesOf(file.read(false)), isSeparate: layout.isSeparate(), origin: DOTENV_ORIGIN };
     if (!/^[\w.-]+$/.test(name.value.trim()))
       throw new Error("The variable needs a name of letters, digits and _ . -, such as DATABASE_URL.");
     if (!value.value) throw new Error("The value is empty. Enter or generate one.");
-    return { variables: new Map([[name.value.trim(), value.value]]) };
+    return { variables: new Map([[name.value.trim(), value.value]]), isSeparate: true };
   }
 
-  return { element: [h(".row", h("strong", "Start with"), choice), file.element, single], read };
+  return { element: [h(".row", h("strong", "Start with"), choice), file.element, layout.element, single], read };
 }
 
 /**
  * Returns the changes that create the variables in the folder, and the names that are `leftOut` for being empty.
+ * One JSON secret is named like the folder, and holds empty variables too.
  * @param {string} folder
- * @param {{ variables: Map<string, string>, origin?: object }} input
+ * @param {Input} input
  */
-export async function stageAll(folder, { variables, origin }) {
+export async function stageAll(folder, { variables, isSeparate, origin }) {
   const changes = new Map();
+  if (!isSeparate) {
+    const change = newChange(folder.slice(0, -1), undefined, undefined);
+    await stage(changes, change, importedMembers(undefined, variables), origin);
+    return { changes, leftOut: [] };
+  }
   for (const [name, text] of variables) {
     if (text)
       await stage(changes, newChange(folder + name, undefined, undefined), new Map([[WHOLE, { text }]]), origin);

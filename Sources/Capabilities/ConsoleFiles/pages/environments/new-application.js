@@ -12,7 +12,14 @@ import { address, link, quiet } from "../ui/layout.js";
 import { applicationHeading } from "./application-tabs.js";
 import { queryOf } from "./applications.js";
 import { boardPage } from "./board.js";
-import { creationRefusal, grantsText, mayCreate, WHOM_TO_ASK, writablePatterns } from "./creation-rights.js";
+import {
+  creationRefusal,
+  grantsText,
+  jsonRefusal,
+  mayCreate,
+  WHOM_TO_ASK,
+  writablePatterns,
+} from "./creation-rights.js";
 import { findApplications } from "./discovery.js";
 import { stageAll, variablesEditor } from "./first-variables.js";
 import {
@@ -135,7 +142,10 @@ function applicationForm(environments, grants) {
         " to add variables or an environment.",
       );
     const { changes, leftOut } = await stageAll(folder, editor.read());
-    if (!(await Promise.all([...changes.keys()].map(mayCreate))).every(Boolean)) throw creationRefusal(folder);
+    if (!(await Promise.all([...changes.keys()].map(mayCreate))).every(Boolean)) {
+      const ownName = folder.slice(0, -1);
+      throw changes.has(ownName) ? jsonRefusal(ownName) : creationRefusal(folder);
+    }
     const staged = draftAddress(".environments[data-unsaved]");
     if (staged)
       return refuse(
@@ -177,7 +187,10 @@ export async function newApplicationPage() {
       notice("", "You may not create secrets.", h("p", `${WHOM_TO_ASK} the application's folder, such as dev/shop/*.`)),
     ];
   }
-  const [{ applications }, grants] = await Promise.all([findApplications("", SEARCH_CALLS_MAX), writablePatterns()]);
+  const [{ applications }, grants] = await Promise.all([
+    findApplications({ callsMax: SEARCH_CALLS_MAX }),
+    writablePatterns(),
+  ]);
   return [
     top,
     applicationForm(

@@ -22,7 +22,7 @@ const NAMES_SHOWN = 10;
 /** @param {string[]} names */
 function leftOutText(names) {
   const more = names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : "";
-  return `Left out, because a secret cannot be empty: ${names.slice(0, NAMES_SHOWN).join(", ")}${more}. Use Add variable when you have a value.`;
+  return `Left out, because a secret cannot be empty: ${names.slice(0, NAMES_SHOWN).join(", ")}${more}. Use Add variable when you have a value. If the application needs one to be empty, set ${names[0]}= in its own environment.`;
 }
 
 /**
