@@ -141,7 +141,7 @@ def test_the_pages_tell_what_happened_and_what_did_not(window, fresh_node):
     ssm.get_parameters(Names=["/shop/pin"], WithDecryption=True)
 
     changes = [
-        "root prepared a new value for shop/db",
+        "root stored a version of shop/db",
         "root created an access key for the user app",
         "root gave the user app the policy db",
         "root created the user app",
@@ -169,7 +169,7 @@ def test_the_pages_tell_what_happened_and_what_did_not(window, fresh_node):
     expect(console.active_area.locator("h2")).to_have_text("DeleteSecret")
     console.press("Close")
     console.go("secrets", "shop/db", "activity", person="root")
-    expect(sentences(console)).to_have_text(["root prepared a new value for this secret", "root created this secret"])
+    expect(sentences(console)).to_have_text(["root stored a version of this secret", "root created this secret"])
     console.go("parameters", "/shop/pin", "activity")
     expect(sentences(console)).to_have_text(["root read this parameter", "root set this parameter"])
 
@@ -180,7 +180,7 @@ def test_a_conditional_write_is_a_change_only_once_it_is_current(window, fresh_n
     first = sm.create_secret(Name="db", SecretString="x")["VersionId"]
     draft = sm.put_secret_value(SecretId="db", SecretString="y", VersionStages=["CONCLAVE_EDIT"])["VersionId"]
     console = window(fresh_node).load().sign_in()
-    expect(sentences(console)).to_have_text(["root prepared a new value for db", "root created db"])
+    expect(sentences(console)).to_have_text(["root stored a version of db", "root created db"])
     sm.update_secret_version_stage(
         SecretId="db", VersionStage="AWSCURRENT", MoveToVersionId=draft, RemoveFromVersionId=first
     )

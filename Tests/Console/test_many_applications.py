@@ -65,7 +65,8 @@ def test_no_page_makes_more_calls_and_the_last_application_is_found(window, fres
     if layout in ("application-first", "suffix"):
         # Each of these applications takes a call of its own, so the list says that it is incomplete.
         console.go("environments")
-        return console.assert_text("applications may be missing")
+        console.assert_text("applications may be missing")
+        return
     console.control("Application", "combobox").focus()
     expect(console.active_area.locator("option")).to_have_count(1000)
     console.go("environments")

@@ -112,8 +112,8 @@ def test_bad_input_is_refused_and_kept(window, fresh_node):
     expect(console.control("First environment", "combobox")).to_have_value("development")
     for name, dotenv, message in (
         ("", "A=1", "The application has no name"),
-        ("web shop", "A=1", "This name cannot be a folder's"),
-        (HOSTILE[:90], "A=1", "This name cannot be a folder's"),
+        ("web shop", "A=1", "characters that are not allowed"),
+        (HOSTILE[:90], "A=1", "characters that are not allowed"),
         ("test", "A=1", "would take “test” for the environment of test/development/"),
         ("blog", "# nothing\n", "There are no variables"),
         ("blog", "A=\nB=", "Every variable in the file is empty"),

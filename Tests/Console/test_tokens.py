@@ -133,7 +133,7 @@ def test_existing_user_is_reviewed_before_anything_changes(window, node, iam, ap
     console.assert_text("has two active keys")
     access(node, "key", "revoke", old)
     console.press("Create token")
-    console.assert_text("exists already", "AdministratorAccess")
+    console.assert_text("exists already", "AdministratorAccess", f"key {kept} can then read {folder}* too")
     check_accessibility(console, "token-existing-user")
     console.press("Create token")
 
@@ -167,7 +167,7 @@ def test_key_whose_answer_was_lost_is_listed_even_in_an_empty_environment(window
 
     console.page.route(f"{console.node.endpoint}/", lose_answer)
     console.press(f"Create token for {folder}", "Create token")
-    console.assert_text("A key that nobody holds may exist now")
+    console.assert_text("may have created a key")
     expect(console.page.get_by_text("This node does not answer")).to_have_count(0)
     console.press("Cancel")
     (lost,) = key_states(iam, f"{app}-staging")
@@ -296,3 +296,25 @@ def test_token_under_a_standby_rule_has_only_the_name_that_moves(window, tmp_pat
     console.assert_text(f"This account is managed in {HOME}", token.key_id)
     console.assert_no_text("Create token")
     console.assert_no_text("Revoke")
+
+
+@LONG
+def test_token_from_before_a_json_secret_reads_it_or_stays_in_view(window, node, sm):
+    app = new_name("shop")
+    sm.create_secret(Name=f"dev/{app}", SecretString='{"API_KEY": "dev"}')
+    console = open_tab(window(), f"dev/{app}/", f"prod/{app}/")
+    console.press(f"Create token for prod/{app}/", "Create token")
+    console.assert_text(f"conclave run --secret prod/{app} --")
+    token = take_token(console)
+    folder_only = Token.parse(create_token(node, "--read", f"prod/{app}/*")).key_id
+    sm.create_secret(Name=f"prod/{app}", SecretString='{"API_KEY": "prod"}')
+    assert api_key(token, "--secret", f"prod/{app}") == "prod"
+    console.go("environments", "access", folders=f"prod/{app}/")
+    expect(console.row(folder_only)).to_contain_text("None of these secrets yet")
+
+
+@LONG
+def test_token_for_a_whole_environment_warns_of_the_applications_in_it(window, app):
+    console = open_tab(window(), "prod/")
+    console.press("Create token for prod/")
+    console.assert_text("The token also reads prod/shop", "only one application")

@@ -87,6 +87,9 @@ static const ConsoleFile files[] = {
     {"access/terms.js", (Text){
         #embed "pages/access/terms.js" suffix(, 0)
     }},
+    {"access/token-connection.js", (Text){
+        #embed "pages/access/token-connection.js" suffix(, 0)
+    }},
     {"access/token-creation.js", (Text){
         #embed "pages/access/token-creation.js" suffix(, 0)
     }},

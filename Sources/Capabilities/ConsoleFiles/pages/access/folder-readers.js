@@ -5,6 +5,7 @@ import { parseARN } from "../api/arn.js";
 import { missingRight } from "../api/rights.js";
 import { conclave } from "../api/services.js";
 import { ownARN } from "../api/session.js";
+import { ownSecretName } from "../ui/folders.js";
 import { accessText } from "./terms.js";
 
 /**
@@ -22,9 +23,6 @@ import { accessText } from "./terms.js";
  * @typedef {{ names: string[], readers: Reader[], notes: string[], gaps: string[], homeRegion?: string }} Report
  * @typedef {{ Kind: string, Name: string, Right: string, Pattern?: string, Approvers?: string, Role?: string }} Grant
  */
-
-/** @param {string} folder */
-export const ownSecretName = (folder) => folder.slice(0, -1) || folder;
 
 /** @param {string} arn */
 const nameOf = (arn) => parseARN(arn).resource.slice("secret:".length, -"-AbCdEf".length);
@@ -94,7 +92,7 @@ async function accessByGrants(folder) {
   const { Grants, NextToken } = await conclave("ListAccessGrants");
   const scope = NextToken
     ? `Only the account's first ${Grants.length} grants were searched.`
-    : "These are only grants.";
+    : "Only grants are listed.";
   return { accesses: Grants.filter((grant) => mayCover(grant, folder)).map(accessByGrant), gaps: [gap, scope] };
 }
 
@@ -113,6 +111,12 @@ export async function folderReaders(folder) {
     })),
   );
   const found = names.length ? { accesses, gaps: [] } : await accessByGrants(folder);
+  // Beside a JSON secret, the token of the empty folder reads nothing yet, but must stay in view.
+  if (names.length && !names.some((name) => name.startsWith(folder))) {
+    const isUnlisted = (/** @type {Access} */ { type, principal }) =>
+      type === "user" && !accesses.some((each) => each.principal === principal);
+    found.accesses = [...accesses, ...(await accessByGrants(folder)).accesses.filter(isUnlisted)];
+  }
   return {
     names,
     readers: readersOf(found.accesses),

@@ -1,24 +1,12 @@
 // Deactivates an access key after a confirmation, as `conclave access key revoke` does.
 
-import { missingRight } from "../api/rights.js";
 import { iam } from "../api/services.js";
 import { ask, button } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
-import { link, quiet } from "../ui/layout.js";
+import { quiet } from "../ui/layout.js";
 import { rightsList, rightsOf } from "./user-rights.js";
 
 /** @typedef {{ UserName: string, AccessKeyId: string }} Key */
-
-/**
- * Links to a key's calls in the audit trail, or returns undefined if the caller may not search it.
- * @param {string} id
- */
-export async function callsLink(id) {
-  if (await missingRight(["conclave:SearchAuditRecords", "*"])) return undefined;
-  const element = link("Its calls", "audit", { person: id, since: "all" });
-  element.ariaLabel = `Its calls: ${id}`;
-  return element;
-}
 
 /** @type {(label: string, key: Key) => Promise<void>} */
 async function confirmRevocation(label, { UserName, AccessKeyId }) {

@@ -3,10 +3,10 @@
 import { missingRight } from "../api/rights.js";
 import { accountOf, ownAccount } from "../api/session.js";
 import { breakable, h } from "../ui/dom.js";
-import { badge, count, fold, inPages, table } from "../ui/layout.js";
+import { badge, count, fold, inPages, link, table } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
 import { keyAge, keysOf, lastUse } from "./access-keys.js";
-import { callsLink, revokeKeyButton } from "./key-revocation.js";
+import { revokeKeyButton } from "./key-revocation.js";
 import { mapInTurns } from "./names.js";
 import { principalTitle, TYPES } from "./who-can.js";
 
@@ -38,6 +38,7 @@ function kindOf({ type, accesses }) {
 /** @type {(names: string[], total: number) => unknown} */
 function extent(names, total) {
   if (!total) return undefined;
+  if (!names.length) return "None of these secrets yet";
   if (names.length === total) return total === 1 ? "The only secret" : `All ${count(total, "secret")}`;
   const rest = names.length - NAMES_SHOWN_MAX;
   return [breakable(names.slice(0, NAMES_SHOWN_MAX).join(", ")), rest > 0 && ` and ${rest} more`];
@@ -73,6 +74,17 @@ function reads({ type, accesses }, total) {
     conditional.length > 0 && h("div", extent(namesOf(conditional), total), " ", badge("Conditional", "warn")),
     fold("Why", h("div", reasons)),
   ];
+}
+
+/**
+ * Links to a key's calls in the audit trail, or returns undefined if the caller may not search it.
+ * @param {string} id
+ */
+async function callsLink(id) {
+  if (await missingRight(["conclave:SearchAuditRecords", "*"])) return undefined;
+  const element = link("Its calls", "audit", { person: id, since: "all" });
+  element.ariaLabel = `Its calls: ${id}`;
+  return element;
 }
 
 /** @type {(reader: Reader, isReadOnly: boolean) => Promise<unknown>} */

@@ -48,15 +48,15 @@ async function createKey(UserName) {
   } catch (error) {
     const { code = "", message } = /** @type {Error & { code?: string }} */ (error);
     if (REFUSALS.includes(code)) throw error;
-    const advice = `A key that nobody holds may exist now, so revoke any new key of ${UserName}, and try again.`;
-    throw new Error(`No key has arrived. ${advice} ${message}`.trim());
+    const advice = `Revoke any new key of ${UserName}, and try again.`;
+    throw new Error(`The call failed, but may have created a key. ${advice} ${message}`.trim());
   }
 }
 
 /**
  * @param {Plan} plan
  * @param {string[]} patterns What the user is granted to read.
- * @param {import("./app-token.js").Connection} connection
+ * @param {import("./token-connection.js").Connection} connection
  */
 export async function createToken({ user: UserName, keys, obsoleteKey }, patterns, connection) {
   // If somebody has taken the name meanwhile, this fails: nobody has reviewed that user's rights.

@@ -6,7 +6,7 @@ import { breakable, fill, h, notice } from "../ui/dom.js";
 import { checkbox, checkField, field, form, input, submitButton } from "../ui/forms.js";
 import { ago, fold } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
-import { connectionFor, defaultAddresses, describeCluster } from "./app-token.js";
+import { connectionFor, defaultAddresses, describeCluster } from "./token-connection.js";
 import { createToken, planToken } from "./token-creation.js";
 import { showToken } from "./token-result.js";
 import { rightsList } from "./user-rights.js";
@@ -19,6 +19,7 @@ import { rightsList } from "./user-rights.js";
  * @property {boolean} [isUserFixed]
  * @property {string[]} patterns What the user is granted to read.
  * @property {[string, string][]} sources The options of `conclave run` that read it.
+ * @property {unknown} [warning]
  */
 
 const signedIn = /** @type {typeof session & { region: string, arn?: string }} */ (session);
@@ -32,13 +33,17 @@ const consent = (label) => checkField(label, checkbox({ required: true }));
 /**
  * Shows an existing user's rights and keys, with a required box for each thing to agree to.
  * @param {Plan} plan
+ * @param {string[]} patterns
  * @param {boolean} [isUserFixed]
  */
-function review({ user, keys = [], rights, obsoleteKey }, isUserFixed) {
+function review({ user, keys = [], rights, obsoleteKey }, patterns, isUserFixed) {
   const keyLines = keys.map(({ AccessKeyId, Status, CreateDate }) =>
     h("small", `${Status} key `, h("code", AccessKeyId), ", created ", ago(CreateDate)),
   );
-  const facts = [rightsList(user, rights), keyLines];
+  // The grant goes to the user, and so to whoever holds its other key.
+  const other = patterns.length > 0 && keys.find(({ Status }) => Status === "Active");
+  const sharing = other && `Whoever has the key ${other.AccessKeyId} can then read ${patterns.join(" and ")} too.`;
+  const facts = [rightsList(user, rights), keyLines, sharing && h("p", h("strong", sharing))];
   return [
     isUserFixed ? facts : notice("warn", `The user ${user} exists already. The token gets all of its rights.`, facts),
     !isUserFixed && consent("Use this existing user"),
@@ -46,7 +51,7 @@ function review({ user, keys = [], rights, obsoleteKey }, isUserFixed) {
   ];
 }
 
-/** @param {import("./app-token.js").Cluster} cluster */
+/** @param {import("./token-connection.js").Cluster} cluster */
 function addressEditor(cluster) {
   const addresses = textBox({ value: defaultAddresses(cluster), maxlength: 2_000, oninput: drawNotes });
   const notes = h(".stack");
@@ -72,7 +77,7 @@ function addressEditor(cluster) {
 }
 
 /** @param {Purpose} purpose */
-export async function askForToken({ subject, user, isUserFixed, patterns, sources }) {
+export async function askForToken({ subject, user, isUserFixed, patterns, sources, warning }) {
   const [cluster, known] = await Promise.all([
     describeCluster(signedIn.region),
     isUserFixed ? planToken(user) : undefined,
@@ -84,7 +89,7 @@ export async function askForToken({ subject, user, isUserFixed, patterns, source
   /** @param {Plan | undefined} plan */
   function showReview(plan) {
     reviewed = JSON.stringify(plan);
-    fill(reviewPlace, plan && review(plan, isUserFixed));
+    fill(reviewPlace, plan && review(plan, patterns, isUserFixed));
   }
 
   async function create() {
@@ -114,6 +119,7 @@ export async function askForToken({ subject, user, isUserFixed, patterns, source
   const granted = patterns.map((pattern, index) => [index > 0 && " and ", h("code", breakable(pattern))]);
   const content = [
     patterns.length > 0 && h("p", "The token lets an application read ", granted, ", until you revoke it."),
+    warning,
     !isUserFixed && field("User", name, "The application's name in the audit trail. A missing user is created."),
     reviewPlace,
     addresses.element,

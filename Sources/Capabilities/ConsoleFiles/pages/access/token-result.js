@@ -20,7 +20,7 @@ function commandFor(sources) {
 /**
  * @param {string} subject
  * @param {{ user: string, keyID: string, rights?: string[], token: string }} created
- * @param {import("./app-token.js").Connection} connection
+ * @param {import("./token-connection.js").Connection} connection
  * @param {[string, string][]} sources The options of `conclave run`.
  */
 export function showToken(subject, { user, keyID, rights, token }, { endpoints, region, notes }, sources) {

@@ -1,6 +1,6 @@
 // An application's tab "Tokens and access": who and what can read each environment, and its tokens.
 
-import { folderReaders, ownSecretName } from "../access/folder-readers.js";
+import { folderReaders } from "../access/folder-readers.js";
 import { othersTable, usersTable } from "../access/reader-tables.js";
 import { askForToken } from "../access/token-dialog.js";
 import { missingRight } from "../api/rights.js";
@@ -8,17 +8,18 @@ import { conclave } from "../api/services.js";
 import { ownAccessCard } from "../requests/own-access.js";
 import { button, copyable } from "../ui/actions.js";
 import { breakable, h, notice } from "../ui/dom.js";
+import { ownSecretName } from "../ui/folders.js";
 import { address, card, quiet } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
 import { applicationHeading, applicationTabs, applicationTitle } from "./application-tabs.js";
 import { queryOf } from "./applications.js";
 import { applicationName } from "./discovery.js";
-import { stageOf } from "./stages.js";
+import { applicationIn, stageOf } from "./stages.js";
 
 const TOKEN_NEEDS = [["iam:CreateAccessKey"], ["iam:ListAccessKeys"], ["iam:PutUserPolicy"]];
 const HOME_ADVICE = "Create and revoke tokens in that region's console. If it is lost, promote its standby first.";
 const LIMITS =
-  "These are the readers of today's secrets in this region. Whoever may change grants or policies can become one. " +
+  "These are the readers of today's secrets in this region, and not of parameters. Whoever may change grants or policies can become one. " +
   "A key may be needed although it shows no recent use: uses are recorded hourly and for this region only, " +
   "and an application may read only at its start.";
 
@@ -33,26 +34,40 @@ function userFor(folder) {
 }
 
 /**
- * The grant always covers the folder, and the JSON secret of the same name only if it exists. `conclave run` refuses an
- * empty folder, so the command for a JSON application names the folder only if that has secrets.
- * @param {string} folder
+ * The grant always covers the folder. It covers the JSON secret of the same name if that exists, or if the environment
+ * is empty and the others are JSON secrets. `conclave run` refuses an empty folder, so the command for a JSON
+ * application names the folder only if that has secrets.
+ * @type {(folder: string, folders: string[]) => Promise<void>}
  */
-async function askForFolderToken(folder) {
+async function askForFolderToken(folder, folders) {
   const own = ownSecretName(folder);
-  const searches = [{ Names: [own] }, { Prefix: folder, MaxResults: 1 }];
+  const searches = [{ Names: folders.map(ownSecretName) }, { Prefix: folder, Folders: true }];
   const pages = await Promise.all(searches.map((search) => conclave("SearchSecrets", search)));
-  const [hasOwn, hasVariables] = pages.map(({ SecretList }) => SecretList.length > 0);
+  /** @type {string[][]} */
+  const [jsonSecrets, contents] = pages.map(({ SecretList, Folders = [] }) =>
+    [...Folders, ...SecretList].map(({ Name }) => Name),
+  );
+  const hasOwn = jsonSecrets.includes(own) || (!contents.length && jsonSecrets.length > 0);
   /** @type {[string, string][]} */
   const sources = hasOwn ? [["--secret", own]] : [];
-  if (hasVariables || !hasOwn) sources.push(["--prefix", folder]);
+  if (contents.length || !hasOwn) sources.push(["--prefix", folder]);
   const patterns = hasOwn && own !== folder ? [own, `${folder}*`] : [`${folder}*`];
-  await askForToken({ subject: folder, user: userFor(folder), patterns, sources });
+  const applications = contents.filter((name) => applicationIn(folder, name.slice(folder.length)));
+  const warning = applications.length > 0 && breadthWarning(applications);
+  await askForToken({ subject: folder, user: userFor(folder), patterns, sources, warning });
 }
 
-/** @param {string} folder */
-function tokenButton(folder) {
+/** @param {string[]} names The applications inside the token's folder. */
+function breadthWarning(names) {
+  const advice = "For a token that reads only one application, open that application.";
+  const title = `The token also reads ${names[0]}${names.length > 1 ? " and everything beside it" : ""}.`;
+  return notice("warn", title, h("p", advice));
+}
+
+/** @type {(folder: string, folders: string[]) => Element} */
+function tokenButton(folder, folders) {
   const options = { tone: "primary", of: `for ${folder}`, needs: TOKEN_NEEDS };
-  return button("Create token", () => askForFolderToken(folder), options);
+  return button("Create token", () => askForFolderToken(folder, folders), options);
 }
 
 /** @param {string} folder */
@@ -78,15 +93,15 @@ async function readersOf(folder) {
   return { content, homeRegion };
 }
 
-/** @param {string} folder @param {boolean} maySee @param {boolean} mayCreate */
-async function environmentCard(folder, maySee, mayCreate) {
+/** @type {(folder: string, folders: string[], maySee: boolean, mayCreate: boolean) => Promise<Element>} */
+async function environmentCard(folder, folders, maySee, mayCreate) {
   const failed = (/** @type {Error} */ error) => ({
     content: [quiet("The readers are not known."), problem(error)],
     homeRegion: undefined,
   });
   const readers = maySee ? await readersOf(folder).catch(failed) : undefined;
   const request = !mayCreate && [quiet("To get a token, send this to an administrator:"), requestText(folder)];
-  return card(breakable(folder), !readers?.homeRegion && tokenButton(folder), readers?.content, request);
+  return card(breakable(folder), !readers?.homeRegion && tokenButton(folder, folders), readers?.content, request);
 }
 
 /** @param {string[]} folders */
@@ -95,7 +110,7 @@ export async function accessPage(folders) {
   const [maySee, mayCreate] = missing.map((right) => !right);
   const [own, ...cards] = await Promise.all([
     !maySee && ownAccessCard(),
-    ...folders.map((folder) => environmentCard(folder, maySee, mayCreate)),
+    ...folders.map((folder) => environmentCard(folder, folders, maySee, mayCreate)),
   ]);
   const limits = [
     !mayCreate && h("p", "A token lets an application read one environment. An administrator creates it."),

@@ -62,10 +62,10 @@ export async function stage(changes, fresh, parts, origin) {
 }
 
 /** Returns changes that create a secret for each variable that is not empty. `settings` are members of CreateSecret. */
-export async function stageVariables(folder, variables, settings) {
+export async function stageVariables(folder, variables, settings, origin) {
   const changes = new Map();
   for (const [name, text] of variables) {
-    if (text) await stage(changes, { ...newChange(folder + name), settings }, new Map([[WHOLE, { text }]]), DOTENV_ORIGIN);
+    if (text) await stage(changes, { ...newChange(folder + name), settings }, new Map([[WHOLE, { text }]]), origin);
   }
   return changes;
 }

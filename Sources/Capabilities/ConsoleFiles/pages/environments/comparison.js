@@ -13,6 +13,7 @@ import { isReplica } from "../secrets/badges.js";
 import { needs } from "../secrets/needs.js";
 import { mayList, searchUpTo } from "../secrets/search.js";
 import { currentVersion } from "../secrets/value.js";
+import { ownSecretName } from "../ui/folders.js";
 import { isProduction, stageOf } from "./stages.js";
 import { readValue, summaries, WHOLE } from "./values.js";
 
@@ -23,7 +24,6 @@ const WRITE_CHECKS_MAX = 100;
 const arnFor = (name) => ownARN("secretsmanager", session.region, `secret:${name}-AAAAAA`);
 const versionOf = (secret) => currentVersion({ VersionIdsToStages: secret.SecretVersionsToStages });
 
-const ownSecretName = (folder) => folder.slice(0, -1) || folder;
 const tooMany = (folder) => new Error(`${folder} has more than ${SECRETS_MAX.toLocaleString("en")} secrets. Choose the folders inside it.`);
 
 async function secretsIn(folder) {

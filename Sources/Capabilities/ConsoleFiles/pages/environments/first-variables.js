@@ -4,11 +4,12 @@ import { dotenvEditor, layoutChooser, variablesOf } from "../secrets/dotenv-edit
 import { generator } from "../secrets/generator.js";
 import { switcher } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
+import { ownSecretName } from "../ui/folders.js";
 import { field, input, textarea, typeInto } from "../ui/forms.js";
 import { submitByEnter } from "../ui/pairs.js";
 import { valueField } from "../ui/white-space.js";
-import { DOTENV_ORIGIN, newChange, stage } from "./changes.js";
-import { importedMembers, WHOLE } from "./values.js";
+import { DOTENV_ORIGIN, newChange, stage, stageVariables } from "./changes.js";
+import { importedMembers } from "./values.js";
 
 /** @typedef {{ variables: Map<string, string>, isSeparate: boolean, origin?: object }} Input */
 
@@ -47,16 +48,12 @@ export function variablesEditor() {
  * @param {Input} input
  */
 export async function stageAll(folder, { variables, isSeparate, origin }) {
-  const changes = new Map();
   if (!isSeparate) {
-    const change = newChange(folder.slice(0, -1), undefined, undefined);
+    const [changes, change] = [new Map(), newChange(ownSecretName(folder), undefined, undefined)];
     await stage(changes, change, importedMembers(undefined, variables), origin);
     return { changes, leftOut: [] };
   }
-  for (const [name, text] of variables) {
-    if (text)
-      await stage(changes, newChange(folder + name, undefined, undefined), new Map([[WHOLE, { text }]]), origin);
-  }
+  const changes = await stageVariables(folder, variables, undefined, origin);
   if (!changes.size)
     throw new Error("Every variable in the file is empty, and a secret needs a value. Fill in at least one.");
   return { changes, leftOut: [...variables.keys()].filter((name) => !variables.get(name)) };

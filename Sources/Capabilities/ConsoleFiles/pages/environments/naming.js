@@ -68,7 +68,7 @@ export function checkApplicationName(name) {
     throw new Error(`The name is too long. Use at most ${NAME_LENGTH_MAX} characters.`);
   if (!/^[a-z\d]([\w.-]*[a-z\d])?$/i.test(name)) {
     throw new Error(
-      "This name cannot be a folder's. Use the letters a to z and digits, with - _ or . between them, such as web-shop.",
+      "The name has characters that are not allowed. Use the letters a to z and digits, with - _ or . between them, such as web-shop.",
     );
   }
 }

@@ -1,5 +1,5 @@
 // The page that starts an application from a .env file or one variable. It stores nothing: it stages the variables, and
-// makes way for the application's own page.
+// then shows the application's own page.
 
 import { missingRight } from "../api/rights.js";
 import { conclave } from "../api/services.js";
@@ -7,6 +7,7 @@ import { session } from "../api/session.js";
 import { draftAddress } from "../drafts.js";
 import { matchesPattern } from "../requests/patterns.js";
 import { fill, h, notice, windowTitle } from "../ui/dom.js";
+import { ownSecretName } from "../ui/folders.js";
 import { field, form, input, select, submitButton, suggestions } from "../ui/forms.js";
 import { address, link, quiet } from "../ui/layout.js";
 import { applicationHeading } from "./application-tabs.js";
@@ -143,7 +144,7 @@ function applicationForm(environments, grants) {
       );
     const { changes, leftOut } = await stageAll(folder, editor.read());
     if (!(await Promise.all([...changes.keys()].map(mayCreate))).every(Boolean)) {
-      const ownName = folder.slice(0, -1);
+      const ownName = ownSecretName(folder);
       throw changes.has(ownName) ? jsonRefusal(ownName) : creationRefusal(folder);
     }
     const staged = draftAddress(".environments[data-unsaved]");

@@ -37,6 +37,13 @@ export function mayEnterProduction(from, to) {
 /** Whether a secret directly in `folder` is a whole application, like dev/shop, and no variable, like dev/DB_HOST. */
 export const isApplicationSecret = (folder, name) => stageOf(folder)?.pattern === "*/" && /[a-z]/.test(name);
 
+/** Returns a secret's environment as a folder. A secret such as prod/shop or shop/prod is a whole environment. */
+export function environmentOf(name) {
+  const [parent, stage] = [name.replace(/[^/]*$/, ""), stageOf(`${name}/`)];
+  const isWhole = !parent || (stage?.isSegment && stage.root === stage.folder) || isApplicationSecret(parent, name.slice(parent.length));
+  return isWhole ? `${name}/` : parent;
+}
+
 /** Returns the application of a name in `folder`, or "" if the name is one of the folder's own variables. */
 export function applicationIn(folder, name) {
   if ((stageOf(folder)?.root ?? folder) !== folder) return "";

@@ -60,10 +60,10 @@ export async function createPage() {
   async function submitSeparately() {
     const [{ Name, ...settings }, variables] = [members(), variablesOf(value.read())];
     if (policy.read()) throw new Error("A resource policy is stored for one secret at a time. Clear the policy, or store one JSON secret.");
-    const [{ stageVariables }, { review }] = await Promise.all([load("environments/changes.js"), load("environments/review.js")]);
+    const [{ DOTENV_ORIGIN, stageVariables }, { review }] = await Promise.all([load("environments/changes.js"), load("environments/review.js")]);
     const folder = asFolder(Name);
     const empty = [...variables.keys()].filter((each) => !variables.get(each));
-    const changes = await stageVariables(folder, variables, settings);
+    const changes = await stageVariables(folder, variables, settings, DOTENV_ORIGIN);
     if (!changes.size) throw new Error("All variables are empty, and a secret has at least one character. Store one JSON secret.");
     const note = empty.length > 0 && notice("warn", "Empty variables are left out, since a secret cannot be empty.", h("p", empty.join(", ")));
     let savedCount = 0;

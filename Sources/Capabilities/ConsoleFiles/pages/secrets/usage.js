@@ -2,7 +2,7 @@
 
 import { parseARN } from "../api/arn.js";
 import { accountOf, ownAccount, session } from "../api/session.js";
-import { isApplicationSecret, stageOf } from "../environments/stages.js";
+import { environmentOf } from "../environments/stages.js";
 import { copyable, switcher } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { field, select } from "../ui/forms.js";
@@ -91,12 +91,7 @@ function externalSecret(use) {
   return { code: lines.filter(Boolean).join("\n"), note };
 }
 
-/** Links to the tokens of a secret's folder. A secret such as prod/shop or shop/prod is a whole environment. */
-function tokenNote(name) {
-  const parent = name.replace(/[^/]*$/, "");
-  const isWhole = !parent || isApplicationSecret(parent, name.slice(parent.length)) || stageOf(`${name}/`)?.root === `${name}/`;
-  return h("small", "On a server, conclave needs only ", link("a token for the application", "environments", "access", { folders: isWhole ? `${name}/` : parent }), ".");
-}
+const tokenNote = (name) => h("small", "On a server, conclave needs only ", link("a token for the application", "environments", "access", { folders: environmentOf(name) }), ".");
 
 const WAYS = { "conclave run": run, Python: python, JavaScript: javaScript, "Kubernetes (ESO)": externalSecret };
 

@@ -2,7 +2,7 @@
 
 import { missingRight } from "../api/rights.js";
 import { all, secrets } from "../api/services.js";
-import { isApplicationSecret, stageOf } from "../environments/stages.js";
+import { environmentOf, stageOf } from "../environments/stages.js";
 import { ask, button, changeButton } from "../ui/actions.js";
 import { callerName } from "../ui/callers.js";
 import { fill, h } from "../ui/dom.js";
@@ -26,10 +26,8 @@ function labelBadges({ VersionStages: labels = [] }) {
 
 /** Links to the history of the secret's application, if its name has an environment. */
 function historyLink({ Name }) {
-  const [parent, stage] = [Name.replace(/[^/]*$/, ""), stageOf(`${Name}/`)];
-  const isWholeEnvironment = (stage?.isSegment && stage.root === stage.folder) || isApplicationSecret(parent, Name.slice(parent.length));
-  const near = isWholeEnvironment ? `${Name}/` : parent;
-  return parent && stageOf(near) && link("History of the application", "environments", "history", { near });
+  const near = environmentOf(Name);
+  return Name.includes("/") && stageOf(near) && link("History of the application", "environments", "history", { near });
 }
 
 export async function versionsTab(secret) {

@@ -37,3 +37,6 @@ export function openByName(noun, label) {
   const hint = `You can open a ${noun} that your policies name, even if it is not listed.`;
   return h("div", { role: "search", "aria-label": `Open a ${noun}` }, form(field(label, name, hint), submitButton("Open"), open));
 }
+
+/** Returns the name of the JSON secret that can stand in for a folder: dev/shop for dev/shop/. */
+export const ownSecretName = (folder) => folder.slice(0, -1) || folder;

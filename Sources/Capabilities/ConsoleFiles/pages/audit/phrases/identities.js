@@ -113,7 +113,7 @@ export const iam = {
   UntagRole: "removed tags from {role}",
   UntagUser: "removed tags from {user}",
   UpdateAccessKey: {
-    deactivates: "disabled an access key of {user}",
+    deactivates: "deactivated an access key of {user}",
     activates: "enabled an access key of {user}",
     otherwise: "updated an access key of {user}",
   },
