@@ -1,18 +1,21 @@
-"""Checks that the three questions of an access review take linear time."""
+"""Checks that the three questions of an access review take linear time, and compares them with --beside."""
 
 from __future__ import annotations
 
 import json
+import statistics
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
 from support.grants import Person, node_with_sign_in, put_grant
 from support.identities import document
-from support.node import ACCOUNT, Node
+from support.node import ACCOUNT, Node, executable
 from support.sign_in import ScriptedProvider
 
-from .access_tools import GROWTH_MAX, WRITERS, command_seconds
+from .access_tools import GROWTH_MAX, ROUNDS, WRITERS, command_seconds
+from .compare import add_beside, alternate, programs, using
 from .table import Table
 
 SECRETS_PER_APPLICATION = 10
@@ -48,33 +51,41 @@ def fill(node: Node, provider: ScriptedProvider, applications: int) -> None:
         Person(node, provider, f"app-{number}")
 
 
-def time_questions(node: Node, provider: ScriptedProvider) -> dict[str, float]:
-    """Asks as an auditor. An incomplete answer fails the run, by its exit status."""
-    put_grant(node, Team="compliance", Right="audit")
-    run = partial(command_seconds, node, node.client_environment() | Person(node, provider, "compliance").environment)
+def time_questions(auditor: Person) -> dict[str, float]:
+    """An incomplete answer fails the run, by its exit status."""
+    node = auditor.node
+    run = partial(command_seconds, node, node.client_environment() | auditor.environment, rounds=1)
     prefixes = [f"--prefix={folder}" for folder in FOLDERS]
-    return {
-        "secret usage": run("secret", "usage", *FOLDERS, "--since=1d", "--format=csv"),
-        "access who-can": run("access", "who-can", *FOLDERS, "--since=1d", "--format=csv"),
-        "secret list --older-than": run("secret", "list", *prefixes, "--older-than=1s", "--format=csv"),
-    }
+    with using(Path(node.binary)):
+        return {
+            "secret usage": run("secret", "usage", *FOLDERS, "--since=1d", "--format=csv"),
+            "access who-can": run("access", "who-can", *FOLDERS, "--since=1d", "--format=csv"),
+            "secret list --older-than": run("secret", "list", *prefixes, "--older-than=1s", "--format=csv"),
+        }
 
 
-def measure_access_review(table: Table, place: Path, applications: int) -> None:
+def measure_access_review(table: Table, place: Path, *, applications: int, beside: Path | None) -> None:
     sizes = (applications, 10 * applications)
-    results: list[dict[str, float]] = []
-    with ScriptedProvider(place) as provider:
-        for size in sizes:
-            with node_with_sign_in(place / f"node-{size}", provider) as node:
+    variants = [(Path(executable()), sizes[0]), *((program, sizes[1]) for program in programs(beside).values())]
+    with ExitStack() as stack:
+        provider = stack.enter_context(ScriptedProvider(place))
+        auditors = []
+        for number, (program, size) in enumerate(variants):
+            with using(program):
+                node = stack.enter_context(node_with_sign_in(place / f"node-{number}", provider))
                 fill(node, provider, size)
-                results.append(time_questions(node, provider))
-    small, large = results
-    for command in small:
-        growth = large[command] / small[command]
+                put_grant(node, Team="compliance", Right="audit")
+                auditors.append(Person(node, provider, "compliance"))
+        results = alternate(auditors, time_questions, ROUNDS)
+    for command in results[0][0]:
+        figures = [[turn[command] for turn in own] for own in results]
+        small, large, *_ = map(statistics.median, figures)
         table.add(
             f"{command}, {sizes[0]:,} and {sizes[1]:,} applications: processor time, s",
-            f"{small[command]:.3f} and {large[command]:.3f}",
-            ratio=f"{growth:.1f}",
+            f"{small:.3f} and {large:.3f}",
+            ratio=f"{large / small:.1f}",
             goal=f"≤ {GROWTH_MAX}",
-            met=growth <= GROWTH_MAX,
+            met=large / small <= GROWTH_MAX,
         )
+        if beside:
+            add_beside(table, f"{command}, {sizes[1]:,} applications: processor time, s", figures[1:])

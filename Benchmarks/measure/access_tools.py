@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 import json
 import random
-import resource
 import statistics
 import subprocess
 from collections.abc import Callable
@@ -18,7 +17,7 @@ from support.node import Node, executable, plain_environment
 from support.sign_in import ScriptedProvider
 from support.signing import Signer
 
-from .load import cpu_seconds
+from .load import children_seconds, cpu_seconds
 from .table import Table
 
 # Linear growth is 10, and quadratic growth 100.
@@ -36,8 +35,7 @@ def command_seconds(
     """Returns the median processor time of the command and the node together."""
 
     def total() -> float:
-        children = resource.getrusage(resource.RUSAGE_CHILDREN)
-        return children.ru_utime + children.ru_stime + cpu_seconds([node.pid])
+        return children_seconds() + cpu_seconds([node.pid])
 
     def once() -> float:
         before = total()

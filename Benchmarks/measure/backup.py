@@ -11,14 +11,14 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from support.node import executable, plain_environment
-from support.snapshots import schedule, wait_until_shipped
+from support.snapshots import drill, schedule, wait_until_shipped
 from support.waiting import wait_for
 
-from .compare import OURS, add_ratio
+from .compare import OURS, add_beside, add_ratio, alternate, programs, using
 from .fleet import Fleet
 from .fleet_rows import Comparison, build_requests
 from .fleet_turn import LoadRunner
-from .load import wait_until_quiet, wrk_command, wrk_environment, wrk_result
+from .load import children_seconds, cpu_seconds, send_all, wait_until_quiet, wrk_command, wrk_environment, wrk_result
 from .rows import Workload
 from .table import Table, say
 
@@ -93,6 +93,38 @@ def measure_restore(table: Table, place: Path, *, sizes: list[int], secrets: int
         figures = (f"{costs[-1]:.1f}", f"{costs[0]:.1f}", f"{ratio:.2f}", f"<= {LINEARITY_RATIO_MAX}")
         what = "time to replay one change at the largest size, us; peer at the smallest"
         table.add(what, *figures, 0 < ratio <= LINEARITY_RATIO_MAX)
+
+
+def measure_drill(table: Table, place: Path, *, sizes: list[int], rounds: int, beside: Path | None) -> None:
+    """Each executable drills and restores its own backup, in which half of the secrets change after the snapshot."""
+    secrets = max(sizes)
+
+    def processor_seconds(backup: tuple[Fleet, Path]) -> tuple[float, float]:
+        fleet, snapshot = backup
+        with using(fleet.conclave.cluster.program.path):
+            wait_until_quiet(fleet.pids)
+            before = children_seconds() + cpu_seconds(fleet.pids)
+            done = drill(fleet.nodes[0])
+            assert done.returncode == 0, done.stderr
+            drilled = children_seconds() + cpu_seconds(fleet.pids) - before
+            before = children_seconds()
+            restore(fleet, snapshot, place / "restored")
+            return drilled, children_seconds() - before
+
+    with ExitStack() as stack:
+        backups = []
+        for number, (name, program) in enumerate(programs(beside).items()):
+            with using(program):
+                fleet = start_fleet(name, place / f"fleet-{number}", stack, secrets)
+                (snapshot,) = (place / f"fleet-{number}/backups").glob("*.snapshot")
+                writes = build_requests(fleet, "write", range(0, secrets, 2))
+                send_all(fleet.doors[0].connect, writes, connections=32, depth=8)
+                wait_until_shipped(fleet.nodes[0])
+            backups.append((fleet, snapshot))
+        results = alternate(backups, processor_seconds, rounds)
+    for index, what in enumerate(["the daily drill", "a restore"]):
+        figures = [[turn[index] for turn in own] for own in results]
+        add_beside(table, f"{what} of {secrets:,} secrets: processor time, s", figures)
 
 
 def write(fleet: Fleet, secrets: list[int], place: Path, seconds: int) -> dict[str, int]:

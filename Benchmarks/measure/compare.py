@@ -2,22 +2,42 @@
 
 from __future__ import annotations
 
+import os
 import statistics
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TypeVar
+from unittest import mock
 
-from support.node import Node
+from support.node import Node, executable
 
 from .load import cpu_seconds, wait_until_quiet, without_trail, wrk
 from .table import Table
 
 OURS = "Conclave"
 OTHER = "the other executable"
+# The release that the newest floors and goals are ratios to.
+LATEST_RELEASE = "0.12.0"
 
 K = TypeVar("K")
 T = TypeVar("T")
+
+
+def programs(beside: Path | None) -> dict[str, Path]:
+    """Returns the executable under test, and then that of --beside, by their names in the tables."""
+    return {OURS: Path(executable()), **({OTHER: beside} if beside else {})}
+
+
+@contextmanager
+def using(program: Path) -> Iterator[None]:
+    """Makes the tests' helpers run `program` for nodes and commands."""
+    with mock.patch.dict(os.environ, CONCLAVE_BINARY=str(program)):
+        yield
+
+
+def p99(samples: Sequence[float]) -> float:
+    return statistics.quantiles(samples, n=100, method="inclusive")[98]
 
 
 def alternate(variants: Sequence[K], measure: Callable[[K], T], rounds: int) -> list[list[T]]:

@@ -11,11 +11,10 @@ from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
-from support.node import executable
 from support.wire import Connection
 
 from .clusters import NODES
-from .compare import OTHER, OURS, add_beside, add_ratio, alternate
+from .compare import OURS, add_beside, add_ratio, alternate, programs
 from .fleet import TEAMS, Fleet
 from .fleet_rows import WORKLOADS, Comparison, build_requests, split, start_fleets
 from .fleet_turn import LoadRunner
@@ -46,7 +45,7 @@ SESSIONS = 10_000
 # Many sessions should cost the same as few. This allows for the noise of processor time.
 SESSIONS_RATIO_MAX = 1.05
 
-Counters = Mapping[str, Callable[[], int]]
+Counters = Mapping[str, Callable[[], float]]
 
 
 class CountedFleet(Fleet):
@@ -77,10 +76,9 @@ class CountedFleet(Fleet):
 
 
 def start_counted_fleets(place: Path, stack: ExitStack, secrets: int, beside: Path | None) -> list[CountedFleet]:
-    programs = {OURS: Path(executable()), **({OTHER: beside} if beside else {})}
     return [
         CountedFleet(name, place / f"fleet-{number}", stack, program, secrets)
-        for number, (name, program) in enumerate(programs.items())
+        for number, (name, program) in enumerate(programs(beside).items())
     ]
 
 
@@ -92,7 +90,7 @@ class Interval:
         self._before = {name: read() for name, read in counters.items()}
         self._began = time.monotonic()
 
-    def end(self) -> tuple[dict[str, int], float]:
+    def end(self) -> tuple[dict[str, float], float]:
         """Returns the growth of each counter, and the seconds."""
         counts = {name: read() - self._before[name] for name, read in self._counters.items()}
         return counts, time.monotonic() - self._began

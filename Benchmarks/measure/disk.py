@@ -16,7 +16,6 @@ from .fleet_turn import LoadRunner, disk_counters
 from .load import LoadFailed, send_all, wait_until_quiet
 from .table import Table, markdown, say
 
-GOAL, FLOOR = 0.5, 0.85
 WRITES = 20_000
 WARM_UP_WRITES = 50_000
 # A turn ends when its writes are answered, so this is only a timeout.
@@ -64,4 +63,4 @@ def measure_disk(table: Table, place: Path, *, secrets: int, rounds: int, beside
     lines = [[name, *(f"{share[name]:,}" for share in shares)] for name in listed]
     lines.append(["all files", *(f"{share.total():,}" for share in shares)])
     table.sections.append(markdown(["bytes that three nodes write for a write", *(it.name for it in fleets)], lines))
-    add_beside(table, "a write, on all nodes: bytes on disk", results, GOAL, FLOOR, release="0.11.0")
+    add_beside(table, "a write, on all nodes: bytes on disk", results)

@@ -19,7 +19,7 @@ from support.programs import install_packages
 from support.wire import Connection, tls_context
 
 from .clusters import NODES
-from .compare import OTHER, OURS, add_beside, add_ratio, alternate, ratio
+from .compare import LATEST_RELEASE, OTHER, OURS, add_beside, add_ratio, alternate, programs, ratio
 from .etcd import Etcd, find_etcd
 from .fleet import TEAMS, Fleet, Store
 from .fleet_peers import Nginx, Peer, Vault
@@ -35,6 +35,8 @@ IDLE_CONNECTIONS = 3_000
 CHANGES_PER_SECOND = 5
 DELAY_SECONDS = 0.001
 MEMORY_MIB = 200
+# The goal and the floor of a node's memory, as ratios to `LATEST_RELEASE`.
+MEMORY_TARGET = (0.85, 1.1)
 # Requests are signed again after this time, since signatures expire after five minutes.
 SIGNATURE_RENEWAL_SECONDS = 120
 # Single-use requests are prepared in advance: for `INITIAL_RATE` per second in the first turn, then for `HEADROOM`
@@ -107,6 +109,9 @@ class Comparison:
     def costs(self, name: str = OURS) -> list[float]:
         return [turn.microseconds for turn in self.turns[name]]
 
+    def p99s(self, name: str = OURS) -> list[float]:
+        return [turn.p99_milliseconds for turn in self.turns[name]]
+
     def rates(self, name: str = OURS) -> list[float]:
         return [turn.rate for turn in self.turns[name]]
 
@@ -171,10 +176,9 @@ def open_idle_connections(fleet: Fleet, stack: ExitStack) -> float:
 def start_fleets(
     place: Path, stack: ExitStack, secrets: int, beside: Path | None, delay_seconds: float = 0
 ) -> list[Fleet]:
-    programs = {OURS: None, **({OTHER: beside} if beside else {})}
     return [
         Fleet(name, place / f"fleet-{number}", stack, program, secrets, delay_seconds=delay_seconds)
-        for number, (name, program) in enumerate(programs.items())
+        for number, (name, program) in enumerate(programs(beside).items())
     ]
 
 
@@ -238,16 +242,20 @@ def measure_fleet(
         bytes_per_record = ours.metric("conclave_audit_compressed_bytes") / ours.metric("conclave_audit_records_total")
     table.sections += [comparison_table(comparisons), resources_table(comparisons)]
     for it in comparisons:
-        if it.row.floor and beside:
-            what = f"{it.row.description}: processor time, µs"
-            add_beside(table, what, [it.costs(), it.costs(OTHER)], floor=it.row.floor)
+        what = f"{it.row.description}: p99, ms"
+        if beside:
+            add_beside(table, what, [it.p99s(), it.p99s(OTHER)], floor=it.row.p99_floor, release=LATEST_RELEASE)
+        if it.row.p99_floor and "etcd" in it.turns:
+            add_ratio(table, f"{what}; peer etcd", it.p99s(), it.p99s("etcd"), 1)
         if it.row.etcd_goal and "etcd" in it.turns:
             what = f"{it.row.description}: processor time, µs; peer etcd"
             add_ratio(table, what, it.costs(), it.costs("etcd"), it.row.etcd_goal)
     if memory := peak_memory(comparisons, OURS):
-        other = f"{OTHER}: {peak_memory(comparisons, OTHER) / 2**20:.0f}" if beside else ""
         what = "peak memory of a node under these loads, apart from the page cache, MiB"
-        table.add(what, f"{memory / 2**20:.0f}", other, goal=f"< {MEMORY_MIB}", met=memory < MEMORY_MIB * 2**20)
+        table.add(what, f"{memory / 2**20:.0f}", goal=f"< {MEMORY_MIB}", met=memory < MEMORY_MIB * 2**20)
+        if beside:
+            peaks = [[peak_memory(comparisons, name) / 2**20] for name in (OURS, OTHER)]
+            add_beside(table, what, peaks, *MEMORY_TARGET, release=LATEST_RELEASE)
     if len(workloads) == len(WORKLOADS):
         footprint = Footprint(idle_cores, memory, bytes_per_connection, ours.bytes_per_secret, bytes_per_record)
         table.sections.append(sizing({it.row.name: it.typical() for it in comparisons}, footprint))

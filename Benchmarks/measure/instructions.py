@@ -7,6 +7,7 @@ the work of an idle node is subtracted.
 
 from __future__ import annotations
 
+import subprocess
 import time
 import uuid
 from contextlib import ExitStack
@@ -16,7 +17,7 @@ from pathlib import Path
 from support.node import Node, executable
 from support.wire import Connection
 
-from .compare import add_ratio, alternate, single_node
+from .compare import LATEST_RELEASE, add_ratio, alternate, single_node
 from .fleet import policy
 from .load import LoadFailed, create_secrets, load_all, secret_name, value
 from .table import Table, say
@@ -32,6 +33,9 @@ WARM_UP_BURSTS = 4
 SETTLE_SECONDS = 2
 IDLE_SECONDS = 10
 START_SECONDS = 300
+# The goal and the floor beside `LATEST_RELEASE`.
+TARGETS = {"GetSecretValue": (0.85, 0.97), "PutSecretValue": (0.75, 0.9)}
+# The goal beside any other executable.
 RATIO_MAX = 1.02
 
 
@@ -111,9 +115,18 @@ class CountedNode:
 
 
 def measure_instructions(
-    table: Table, place: Path, *, instructions: Path, rounds: int, is_first_release: bool = False
+    table: Table,
+    place: Path,
+    *,
+    instructions: Path | None,
+    rounds: int,
+    beside: Path | None = None,
+    is_first_release: bool = False,
 ) -> None:
-    """`instructions` is the executable to compare with. The first release has neither roles nor an audit trail."""
+    """Compares with `instructions`, or else with `beside`. The first release has neither roles nor an audit trail."""
+    other = instructions or beside
+    assert other, "options.py requires one of the two"
+    version = subprocess.check_output([other, "--version"], text=True).strip()
     tool = Valgrind(place)
     nodes: list[CountedNode] = []
 
@@ -123,7 +136,7 @@ def measure_instructions(
         return [node.count() for node in nodes]
 
     with ExitStack() as stack:
-        for number, program in enumerate([executable(), str(instructions)]):
+        for number, program in enumerate([executable(), str(other)]):
             binary = tool.prepare(program, number)
             running = single_node(place / f"node-{number}", 1, binary=binary, has_trail=not is_first_release)
             nodes.append(CountedNode(stack.enter_context(running), tool, uses_role=not is_first_release))
@@ -141,5 +154,6 @@ def measure_instructions(
             for idle_rate, (count, seconds) in zip(idle_rates, run(operation, bursts)):
                 results.append([(count - idle_rate * seconds) / (bursts * CONNECTIONS)])
                 say(f"  subtracted {idle_rate * seconds / count:.0%} as idle work")
-            what = f"{operation}: instructions a request; peer {instructions.name}"
-            add_ratio(table, what, results[0], results[1], RATIO_MAX, digits=3)
+            what = f"{operation}: instructions a request; peer {other.name} {version}"
+            goal, floor = TARGETS[operation] if version == LATEST_RELEASE else (RATIO_MAX, None)
+            add_ratio(table, what, results[0], results[1], goal, floor, digits=3)

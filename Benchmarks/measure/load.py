@@ -74,6 +74,12 @@ def cpu_seconds(pids: Sequence[int]) -> float:
     return sum(time.clock_gettime(processor_clock(pid)) for pid in pids)
 
 
+def children_seconds() -> float:
+    """The processor time of this process's children that have ended."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
 def processor_clock(pid: int) -> int:
     clock = ctypes.c_int()
     error = ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock))

@@ -105,8 +105,8 @@ def select(options: argparse.Namespace) -> list[Row]:
     names = set(options.only or (row.name for row in members))
     if options.instructions:
         names.add("instructions")
-    elif "instructions" in names:
-        raise ValueError("the row 'instructions' needs --instructions EXECUTABLE")
+    elif "instructions" in names and not options.beside:
+        raise ValueError("the row 'instructions' needs --instructions EXECUTABLE or --beside EXECUTABLE")
     return [row for row in ROWS if row.name in names]
 
 

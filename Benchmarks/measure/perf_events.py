@@ -50,10 +50,11 @@ def require_perf_events() -> None:
         raise SystemExit("counting system calls and LMDB calls needs root, and a kernel with uprobes.")
 
 
-def count_system_calls(pids: Sequence[int], stack: ExitStack) -> EventCounter:
-    """Includes threads that start later."""
+def count_system_calls(pids: Sequence[int], stack: ExitStack, name: str | None = None) -> EventCounter:
+    """Counts the system call `name`, or all of them. Includes threads that start later."""
+    event = f"syscalls/sys_enter_{name}" if name else "raw_syscalls/sys_enter"
     # tracefs may not be mounted. A mount in a private namespace leaves the machine unchanged.
-    script = "mount -t tracefs none /mnt && cat /mnt/events/raw_syscalls/sys_enter/id"
+    script = f"mount -t tracefs none /mnt && cat /mnt/events/{event}/id"
     tracepoint = int(subprocess.check_output(["unshare", "--mount", "sh", "-c", script]))
     counter = EventCounter(stack)
     for pid in pids:

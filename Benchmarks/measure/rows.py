@@ -54,8 +54,8 @@ class Workload(Row):
     reconnects: bool = False
     # The target processor time, as a ratio to etcd's.
     etcd_goal: float | None = None
-    # The highest acceptable processor time, as a ratio to that of --beside.
-    floor: float | None = None
+    # The highest acceptable p99, as a ratio to that of --beside. The goal is then etcd's p99.
+    p99_floor: float | None = None
 
 
 GROUPS = [
@@ -79,17 +79,21 @@ DEFAULT_GROUPS = ["--single", "--cluster"]
 ROWS = [
     Workload("first-reads", "the day's first read of each secret", peers=()),
     Workload("hot", "the root reads one secret", kind="root read"),
-    Workload("reads", "the fleet reads", groups="--fleet --cluster --costs", etcd_goal=0.7, floor=0.9),
+    Workload("reads", "the fleet reads", groups="--fleet --cluster --costs", etcd_goal=0.7),
     Workload("stale", "the fleet reads, and accepts stale values", peers=("etcd",), kind="stale read"),
     Workload("connections", "a new connection for each read", peers=("Vault", "etcd", "nginx"), reconnects=True),
     Workload("changes", "reads while 5 tags and 5 policies change each second", peers=("Vault",)),
     Workload("mixed", "2 % writes among the reads", write_share=0.02),
-    Workload("writes", "the fleet writes", groups="--fleet --cluster --costs", write_share=1, etcd_goal=1.3, floor=0.9),
+    Workload("writes", "the fleet writes", groups="--fleet --cluster --costs", write_share=1, etcd_goal=1.3,
+             p99_floor=0.55),
     Workload("few-reads", "one client on each node reads", peers=(), clients=3),
     Workload("few-writes", "one client on each node writes", peers=("etcd",), write_share=1, clients=3),
     Workload("crowd", "a new connection for each read, beside 3,000 idle ones", peers=(), reconnects=True),
     Row("delay", "the fleet reads and writes with 1 ms of delay between the nodes", "fleet_rows.measure_delay",
         "--fleet --cluster", FLEET | OTHERS, QUICK_FLEET),
+    Row("usual-load", "the load of 10,000 clients, and its seven writes a second alone; needs root",
+        "usual_load.measure_usual_load", "--fleet --costs", {"secrets": 10_000, "rounds": 3, "seconds": 8, **OTHERS},
+        {"secrets": 1_000, "rounds": 1, "seconds": 3}),
     Row("kill", "from kill -9 of the leader to the next write", "kills.measure_kills",
         "--fleet --cluster", {"rounds": 20, **OTHERS}, {"rounds": 3}),
     Row("silent", "from a leader that falls silent to the next write", "kills.measure_kills",
@@ -99,6 +103,8 @@ ROWS = [
         "--costs", {"secrets": 20_000, "rounds": 3, "seconds": 4, "beside": None}, {"secrets": 2_000, "rounds": 1}),
     Row("slow-sync", "the latency of a lone write if a sync takes 5 ms", "costs.measure_slow_sync",
         "--costs", {"rounds": 10, "beside": None}, {"rounds": 2}),
+    Row("delays", "how long a read, a watcher, a rotation and a replica wait at seven writes a second",
+        "delays.measure_delays", "--costs", {"rounds": 5, "beside": None}, {"rounds": 1}),
     Row("light-load", "bytes written and syncs at one read a second", "costs.measure_light_load",
         "--costs", {"seconds": 60, "beside": None}, {"seconds": 20}),
     Row("idle-time", "processor time of an idle node", "costs.measure_idle_time",
@@ -141,7 +147,7 @@ ROWS = [
     Row("previous", "processor time and instructions of a read and a write", "releases.measure_first_release",
         "--previous", {"rounds": 10, "seconds": 3, "loops": LOOPS}),
     Row("instructions", "instructions of a read and a write under valgrind", "instructions.measure_instructions",
-        "", {"instructions": None, "rounds": 3}),
+        "", {"instructions": None, "beside": None, "rounds": 3}),
     Row("regions", "the lag and the cost of replicas", "regions.measure_regions",
         "--regions", {"rounds": 10, "seconds": 15, "changes": 10_000}, {"changes": 1_000}),
     Row("standby", "a new rule, the lag and a write's cost, with a round trip of 80 ms", "standby.measure_standby",
@@ -181,14 +187,16 @@ ROWS = [
         "", FLEET, QUICK_FLEET),
     Row("restore", "a restore with as many changes as each size", "backup.measure_restore",
         "", {"sizes": [100_000, 1_000_000], "secrets": 20_000, "seconds": 2}, QUICK_SIZES | {"secrets": 2_000}),
+    Row("drill", "processor time of the daily drill and of a restore, at the largest size", "backup.measure_drill",
+        "", {"sizes": [20_000], "rounds": 3, "beside": None}, {"sizes": [2_000], "rounds": 1}),
     Row("access-tools", "find-value, offboard, apply and the list of requests at ten times the size",
         "access_tools.measure_access_tools", "", {}),
     Row("access-review", "an auditor's three questions at ten times the secrets, grants and records",
-        "access_review.measure_access_review", "", {"applications": 80}, {"applications": 10}),
+        "access_review.measure_access_review", "", {"applications": 80, "beside": None}, {"applications": 10}),
     Row("run", "'conclave run' with 50 secrets beside one, with a round trip of 150 ms", "run_start.measure_run",
         "", {"rounds": 10, "loops": LOOPS}, {"rounds": 3}),
     Row("mask", "'conclave run --mask' at ten times the output and the values", "run_mask.measure_mask",
-        "", {"rounds": 5, "megabytes": 10, "loops": LOOPS}, {"rounds": 1, "megabytes": 1}),
+        "", {"rounds": 5, "megabytes": 10, "loops": LOOPS, "beside": None}, {"rounds": 1, "megabytes": 1}),
     Row("soak", "growth under mixed load with verification, continuous backup and a standby", "soak.measure_soak",
         "", {"secrets": 20_000, "seconds": 1_800}, {"secrets": 2_000, "seconds": 60}),
 ]

@@ -17,6 +17,7 @@ from support.node import REPOSITORY, executable, plain_environment
 from support.wire import Connection
 
 from .clusters import FOLLOWER, LEADER, Conclave, Door
+from .compare import p99
 from .load import create_secrets, secret_name, token, value
 from .table import Table, say
 
@@ -99,7 +100,7 @@ def measure_lag(
 
 
 def median_and_p99(times: list[float]) -> str:
-    return f"{statistics.median(times):.2f} / {statistics.quantiles(times, n=100, method='inclusive')[98]:.2f}"
+    return f"{statistics.median(times):.2f} / {p99(times):.2f}"
 
 
 def measure_get(table: Table, door: Door, rounds: int) -> None:
