@@ -61,8 +61,8 @@ def test_new_user_gets_a_policy_and_an_access_key(console, node, sm, iam, name):
     key_id = key["AccessKeyId"] = console.row("None recorded").locator("code").inner_text()
     client = client_with_credentials(node, key)
     assert client.get_secret_value(SecretId=name)["SecretString"] == "read"
-    console.press(f"Deactivate {key_id}", "Deactivate")
-    console.assert_text("Inactive")
+    console.press(f"Revoke {key_id}", "Revoke")
+    console.assert_text("Revoked")
     with pytest.raises(ClientError, match="UnrecognizedClient"):
         client.get_secret_value(SecretId=name)
     console.press("Add to a group")
@@ -156,7 +156,7 @@ def test_user_list_searches_substrings_and_loads_details_only_for_the_visible_pa
     assert sum("Action=ListAccessKeys" in (request.post_data or "") for request in console.requests) == 20
     console.enter("Search users", names[21][3:])
     console.assert_rows([names[21], f"team-{name}"])
-    expect(console.row(names[21])).to_contain_text("New, inactiveNone recorded")
+    expect(console.row(names[21])).to_contain_text("RevokedNone recorded")
     assert re.search(r"#/access/users\?search=[0-9a-f]{8}$", console.page.url)
     console.enter("Search users", MARKUP)
     console.assert_text("No user matches.")
@@ -182,7 +182,7 @@ def test_buttons_without_their_permission_are_not_offered(console, iam, user, na
         "Delete work": "DeleteUserPolicy",
         "Add to a group": "AddUserToGroup",
         "Create access key": "CreateAccessKey",
-        f"Deactivate {key_id}": "UpdateAccessKey",
+        f"Revoke {key_id}": "UpdateAccessKey",
         f"Delete {key_id}": "DeleteAccessKey",
         "Check": "SimulatePrincipalPolicy",
     }.items():

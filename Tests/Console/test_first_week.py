@@ -3,6 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
+from harness.network import free_ports
 from support.audit import AUDITED
 from support.cluster import Cluster
 from support.example import example_application
@@ -89,12 +90,14 @@ def rotate(console, node, shop, secret):
     def value():
         return node.client().get_secret_value(SecretId=secret)["SecretString"]
 
-    # With one user, logins fail from the rotation until the restart.
-    shop.stop()
     old = value()
     console.press("Set up rotation", "Save and rotate")
     console.assert_text("The rotation has begun.")
     wait_for(lambda: value() != old, 60, "the rotation")
+    wait_for(lambda: "restarting the program (variables: DATABASE_URL)" in shop.output, 60, "the restart")
+    # With one user, logins fail from the rotation until the restart.
+    shop.wait_for_login("app", allows_failures=True)
+    shop.responses.clear()
 
 
 def test_from_a_dotenv_file_to_a_rotating_login_and_a_change_taken_back(console, cluster, node, shop):
@@ -112,16 +115,15 @@ def test_from_a_dotenv_file_to_a_rotating_login_and_a_change_taken_back(console,
     console.follow("Open prod/shop/DATABASE_URL")
     console.page.get_by_role("main").get_by_role("link", name="Rotation", exact=True).click()
     rotate(console, node, shop, "prod/shop/DATABASE_URL")
-    restart()
 
     console.follow("Environments")
     console.follow("shop")
     console.press("Edit prod/shop/PORT")
-    console.enter("Value", "eighty")
+    (wrong_port,) = free_ports(1)
+    console.enter("Value", str(wrong_port))
     console.press("Stage")
     save(console, "1 secret")
-    with pytest.raises(AssertionError, match="invalid literal for int"):
-        restart()
+    wait_for(lambda: f"Listening on port {wrong_port}" in shop.output, 60, "the shop on the wrong port")
 
     console.follow("History")
     sentences = console.active_area.locator("tbody .sentence")
@@ -132,10 +134,17 @@ def test_from_a_dotenv_file_to_a_rotating_login_and_a_change_taken_back(console,
     console.row("changed PORT").get_by_role("button", name="Take back").click()
     console.press("Take back")
     expect(sentences.first).to_have_text("ann@example.org took back a change of PORT")
+    shop.wait_for_login("app")
+
+    console.follow("Tokens and access")
+    console.assert_text("The rotation of DATABASE_URL")
+    console.follow("Home")
+    console.assert_text("ann@example.org took back a change of prod/shop/PORT")
+    console.follow("Environments")
+    console.follow("shop")
 
     # The token outlives the node whose console made it, and the history says what it lacks without that node.
     cluster.nodes[2].kill()
-    console.follow("Variables")
     console.follow("History")
     console.assert_text("incomplete", "changed PORT")
     cluster.nodes[2].start(same_port=True)
@@ -151,7 +160,6 @@ def test_application_in_one_json_secret_keeps_its_empty_variable(console, node, 
     console.enter("*/shop#DATABASE_URL", url)
     console.press("Stage")
     save(console, "1 secret")
-    restart = start_on_a_token(console, shop)
+    start_on_a_token(console, shop)
     console.go("secrets", "prod/shop", "rotation")
     rotate(console, node, shop, "prod/shop")
-    restart()

@@ -307,7 +307,7 @@ def test_rotation_is_one_line_in_the_recent_changes(window, fresh_node):
     sm.update_secret_version_stage(
         SecretId="db", VersionStage="AWSCURRENT", MoveToVersionId=first, RemoveFromVersionId=rotated
     )
-    wait_for_lines("root made another version of db current", "root rotated db", *earlier)
+    wait_for_lines("root took back a change of db", "root rotated db", *earlier)
 
 
 @LONG

@@ -185,7 +185,7 @@ def test_failed_check_leaves_nothing_and_asks_about_tls(window, node, sm, name, 
     console.assert_text("The plan needs your answer.")
     with running_runner(node, tmp_path, "--trust-file", database.authority.file, uses_test_python=False):
         console.choose("TLS", "Verified, except the host's name")
-        console.press("Update the plan", "Save and rotate")
+        console.press("Show the plan", "Save and rotate")
         assert database.accepts(login_in(wait_for_rotation(console, sm, name, old), first))
 
 
@@ -200,7 +200,7 @@ def test_login_with_another_function_can_switch_to_the_built_in_one(window, node
     console.load("secrets", name, "rotation").sign_in().press("Change set-up")
     console.assert_text("in the same way as before")
     console.choose("Engine", "PostgreSQL")
-    console.press("Update the plan", "Save and rotate")
+    console.press("Show the plan", "Save and rotate")
     assert database.accepts(login_in(wait_for_rotation(console, sm, name, url_of(first)), first))
     assert function.split(":")[-1] in registered(node)
 
@@ -254,11 +254,11 @@ def test_member_and_copies_are_asked_about_only_when_needed(console, sm, name, d
     expect(console.control("Login", "combobox")).to_contain_text(HOSTILE)
     expect(console.page.locator("#planted")).to_have_count(0)
     console.choose("Login", "DATABASE_URL")
-    console.press("Update the plan")
+    console.press("Show the plan")
     console.assert_text("Copies of the password would stop working.", f"{name}/DIRECT_URL")
     check_accessibility(console, "setup-copies")
     console.tick("Rotate although the copies stop working")
-    console.press("Update the plan", "Save and rotate")
+    console.press("Show the plan", "Save and rotate")
     rotated = json.loads(wait_for_rotation(console, sm, f"{name}/env", json.dumps(members)))
     assert database.accepts(login_in(rotated["DATABASE_URL"], first))
     assert {**rotated, "DATABASE_URL": url_of(first)} == members
@@ -271,7 +271,7 @@ def test_bare_password_asks_for_what_its_siblings_lack(window, sm, name, databas
     sm.create_secret(Name=f"{name}/DB_CONNECTION", SecretString="pgsql")
     open_dialog(console, secret)
     console.enter("Host", f"127.0.0.1:{database.port}/shop")
-    console.press("Update the plan")
+    console.press("Show the plan")
     console.assert_text(first["username"], "Logins can fail")
     expect(console.control("Administrator's secret", "combobox")).to_have_count(0)
     console.press("Save and rotate")
@@ -284,7 +284,7 @@ def test_refused_value_is_not_offered_a_random_one(window, sm, name):
     open_dialog(console, name)
     console.assert_text("This value cannot rotate where it is.", "docs/use/run.md#map-variables")
     console.assert_no_text("hunter2")
-    expect(console.active_area.get_by_role("button")).to_have_text(["Update the plan", "Cancel"])
+    expect(console.active_area.get_by_role("button")).to_have_text(["Show the plan", "Cancel"])
     expect(console.control("New values", "combobox")).to_be_hidden()
     check_accessibility(console, "setup-refused")
 

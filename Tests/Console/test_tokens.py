@@ -1,6 +1,7 @@
 """An application's tab "Tokens and access": its readers, and the creation and revocation of tokens."""
 
 import json
+import re
 
 import pytest
 from balancer import Balancer
@@ -91,7 +92,7 @@ def test_token_reads_one_environment_until_it_is_revoked(console, node, app):
     console.press(f"Revoke {token.key_id}")
     console.assert_text("read on elsewhere/*", "change the secrets that it has read")
     console.press("Revoke")
-    expect(console.row(token.key_id)).to_contain_text("inactive")
+    expect(console.row(token.key_id)).to_contain_text("Revoked")
     assert with_token(text, "whoami").returncode != 0
     console.follow(f"Its calls: {token.key_id}")
     console.assert_text(f"{folder}API_KEY")
@@ -106,7 +107,7 @@ def test_token_reads_a_json_application_and_a_rotating_secret(window, node, sm):
     console.press(f"Create token for prod/{name}/")
     check_accessibility(console, "token-dialog")
     console.press("Create token")
-    console.assert_text(f"conclave run --secret prod/{name} -- ./app")
+    console.assert_text(f"conclave run --secret prod/{name} --restart -- ./app")
     check_accessibility(console, "token-result")
     token = take_token(console)
     expect(console.row(f"{name}-prod")).to_contain_text("The only secret")
@@ -139,7 +140,7 @@ def test_existing_user_is_reviewed_before_anything_changes(window, node, iam, ap
 
     def agree():
         console.tick("Use this existing user")
-        console.tick(f"Delete the inactive key {old}, since a user can have only two")
+        console.tick(f"Delete the revoked key {old}, since a user can have only two")
         console.press("Create token")
 
     access(node, "grant", "--user", user, "--read", "meanwhile/*")
@@ -172,7 +173,7 @@ def test_key_whose_answer_was_lost_is_listed_even_in_an_empty_environment(window
     console.press("Cancel")
     (lost,) = key_states(iam, f"{app}-staging")
     console.press(f"Revoke {lost}", "Revoke")
-    expect(console.row(lost)).to_contain_text("inactive")
+    expect(console.row(lost)).to_contain_text("Revoked")
 
 
 @LONG
@@ -232,6 +233,8 @@ def test_person_with_a_team_grant_is_told_what_to_ask_for(window, node, provider
     console.requests.clear()
     console.follow("a token for the application")
     console.assert_text("You may not see who else", "An administrator creates it", f"dev/{app}/*", f"Team {app}")
+    console.assert_no_text("Audit trail of")
+    console.assert_no_text("To give a team access")
     console.assert_not_offered(f"Create token for dev/{app}/", "iam:CreateAccessKey")
     assert not [each for each in operations(console) if "ListSecretAccess" in each or each.startswith("Action=")]
     check_accessibility(console, "tokens-for-a-developer")
@@ -318,3 +321,59 @@ def test_token_for_a_whole_environment_warns_of_the_applications_in_it(window, a
     console = open_tab(window(), "prod/")
     console.press("Create token for prod/")
     console.assert_text("The token also reads prod/shop", "only one application")
+
+
+@LONG
+def test_replacement_adds_no_right_and_leads_on_to_revoking_the_old_key(window, node, iam, app):
+    folder = f"prod/{app}/"
+    old = create_token(node, "--read", f"{folder}API_KEY", user=app)
+    old_id, policies = Token.parse(old).key_id, iam.list_user_policies(UserName=app)["PolicyNames"]
+    console = open_tab(window(), folder)
+    console.press(f"Replace {old_id}", "Create token")
+    console.assert_text(f"revoke the old key {old_id}")
+    check_accessibility(console, "token-replacement")
+    new = take_token(console)
+    console.assert_text("Two keys are active", "Created: ")
+    expect(console.row(old_id).get_by_role("button", name="Replace")).to_have_count(0)
+    check_accessibility(console, "token-two-keys")
+    assert iam.list_user_policies(UserName=app)["PolicyNames"] == policies
+    assert api_key(old, "--prefix", folder) == api_key(new, "--prefix", folder) == "prod"
+
+    console.press(f"Revoke {old_id}")
+    expect(console.active_area.locator("dt")).to_have_text(["User", "Created", "Last use"])
+    check_accessibility(console, "token-revocation")
+    console.press("Revoke")
+    expect(console.row(old_id)).to_contain_text("Revoked")
+    assert key_states(iam, app) == {old_id: "Inactive", Token.parse(new).key_id: "Active"}
+    console.follow(f"Audit trail of {folder}")
+    console.assert_text(f"{app} read")
+
+
+@LONG
+def test_home_has_a_revocation_but_no_grant_that_changed_nothing(window, node, app):
+    first, _ = (Token.parse(create_token(node, "--read", f"prod/{app}/*", user=app)).key_id for _ in range(2))
+    access(node, "key", "revoke", first)
+    console = window().load()
+    console.expand("Use an access key")
+    console.sign_in()
+    console.assert_text(f"revoked an access key of the user {app}", f"gave the user {app} read")
+    console.assert_no_text("unchanged")
+
+
+@LONG
+def test_role_counts_as_a_rotation_only_with_its_path_name_and_trust(window, node, sm, iam):
+    arn = sm.create_secret(Name="prod/till/DB", SecretString=new_value())["ARN"]
+    functions, people = {"Service": "lambda.amazonaws.com"}, {"AWS": ACCOUNT}
+    roles = {
+        f"prod-till-DB{arn[-7:]}": ("/conclave-functions/", functions, "The rotation of DB"),
+        f"prod-till-DB{arn[-7:]}-000001": ("/", functions, None),
+        f"prod-till-DB{arn[-7:]}-000002": ("/conclave-functions/", people, None),
+        "prod-till-DB-AbCdEf": ("/conclave-functions/", functions, None),
+    }
+    for function, (path, trusted, _) in roles.items():
+        name, trust = f"{function}@{node.region}", document("sts:AssumeRole", Principal=trusted)
+        iam.create_role(RoleName=name, Path=path, AssumeRolePolicyDocument=trust)
+        access(node, "grant", "--role", name, "--read", "prod/till/*")
+    console = open_tab(window(), "prod/till/")
+    for function, (_, _, title) in roles.items():
+        expect(console.row(f"{function}@").locator("td").first).to_have_text(re.compile(f"^{title or function}"))

@@ -45,6 +45,9 @@ static const ConsoleFile files[] = {
     {"access/key-revocation.js", (Text){
         #embed "pages/access/key-revocation.js" suffix(, 0)
     }},
+    {"access/key-use.js", (Text){
+        #embed "pages/access/key-use.js" suffix(, 0)
+    }},
     {"access/lists.js", (Text){
         #embed "pages/access/lists.js" suffix(, 0)
     }},

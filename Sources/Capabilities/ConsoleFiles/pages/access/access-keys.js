@@ -1,14 +1,14 @@
 // The access keys of a user.
 
 import { now } from "../api/node.js";
-import { missingRight } from "../api/rights.js";
-import { all, iam, ifAllowed } from "../api/services.js";
+import { all, iam } from "../api/services.js";
 import { ask, button, changeButton, changed, copy, showOnce } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
-import { ago, badge, card, count, facts, rowActions, table, time } from "../ui/layout.js";
+import { ago, badge, card, count, facts, rowActions, table } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
 import { hiddenValue, revealer } from "../ui/reveal.js";
 import { revokeKeyButton } from "./key-revocation.js";
+import { lastUse, loadUse } from "./key-use.js";
 import { askForToken } from "./token-dialog.js";
 
 /** The age in days at which security audits usually require a key to be replaced. */
@@ -16,21 +16,20 @@ const OLD_DAYS = 90;
 
 /** Returns the user's access keys, each with `AccessKeyLastUsed` if the caller may read it. */
 export async function keysOf(UserName, arn) {
-  const maySeeUse = !(await missingRight(["iam:GetAccessKeyLastUsed", arn]));
-  const withUse = async (key) => ({ ...key, ...(maySeeUse && (await ifAllowed(iam("GetAccessKeyLastUsed", { AccessKeyId: key.AccessKeyId })))) });
+  const withUse = async (key) => ({ ...key, ...(await loadUse(key.AccessKeyId, arn)) });
   return Promise.all((await all(iam, "ListAccessKeys", "AccessKeyMetadata", { UserName })).map(withUse));
 }
 
 export function keyAge({ CreateDate, Status }) {
+  if (Status !== "Active") return badge("Revoked");
   const days = Math.floor((now() - Date.parse(CreateDate)) / 86_400_000);
-  const age = days < 1 ? "New" : count(days, "day");
-  return Status === "Active" ? badge(age, days > OLD_DAYS ? "warn" : "") : badge(`${age}, inactive`);
+  return badge(days < 1 ? "Under a day" : count(days, "day"), days > OLD_DAYS ? "warn" : "");
 }
 
 export async function accessKeysCard({ name, arn }) {
   const columns = {
     "Access key ID": (key) => h("code", key.AccessKeyId),
-    State: (key) => badge(key.Status, key.Status === "Active" ? "good" : ""),
+    State: (key) => (key.Status === "Active" ? badge("Active", "good") : badge("Revoked")),
     Created: (key) => ago(key.CreateDate),
     "Last used": lastUse,
     Actions: (key) => actions(key, arn),
@@ -44,12 +43,8 @@ export async function accessKeysCard({ name, arn }) {
   return card("Access keys", buttons, list, h("small", "A token is an access key with this cluster's address, for the conclave command. An AWS SDK needs the plain key."));
 }
 
-export function lastUse({ AccessKeyLastUsed: use }) {
-  if (!use) return "You may not see this";
-  return use.LastUsedDate ? [time(use.LastUsedDate), h("small", `${use.ServiceName} in ${use.Region}`)] : "None recorded";
-}
-
-function actions({ UserName, AccessKeyId, Status }, arn) {
+function actions(key, arn) {
+  const { UserName, AccessKeyId, Status } = key;
   const options = (action) => ({ of: AccessKeyId, needs: [`iam:${action}`, arn] });
   const activate = () => iam("UpdateAccessKey", { UserName, AccessKeyId, Status: "Active" });
   const content = h("p", "Calls signed with this key are refused at once, and the key's sessions end.");
@@ -57,8 +52,8 @@ function actions({ UserName, AccessKeyId, Status }, arn) {
   const deletion = { title: `Delete ${AccessKeyId}?`, content, label: "Delete", tone: "bad", change, done: "The key is deleted." };
   return rowActions(
     Status === "Active"
-      ? revokeKeyButton("Deactivate", { UserName, AccessKeyId }, arn)
-      : changeButton("Activate", activate, "The key is switched on.", options("UpdateAccessKey")),
+      ? revokeKeyButton(key, arn)
+      : changeButton("Activate", activate, "The key is active again.", options("UpdateAccessKey")),
     button("Delete", () => ask(deletion), options("DeleteAccessKey")),
   );
 }

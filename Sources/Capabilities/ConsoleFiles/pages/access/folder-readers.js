@@ -20,7 +20,8 @@ import { accessText } from "./terms.js";
  * @property {string[]} [teams]
  * @typedef {Reason & { names: string[] }} Access
  * @typedef {{ principal: string, type: string, accesses: Access[] }} Reader
- * @typedef {{ names: string[], readers: Reader[], notes: string[], gaps: string[], homeRegion?: string }} Report
+ * @typedef {{ names: string[], arns: string[], readers: Reader[], notes: string[], gaps: string[],
+ *   homeRegion?: string }} Report
  * @typedef {{ Kind: string, Name: string, Right: string, Pattern?: string, Approvers?: string, Role?: string }} Grant
  */
 
@@ -103,7 +104,8 @@ async function accessByGrants(folder) {
 export async function folderReaders(folder) {
   const pages = (await Promise.all([`${folder}*`, ownSecretName(folder)].map(pagesAbout))).flat();
   /** @type {string[]} */
-  const names = [...new Set(pages.flatMap((page) => page.folder.resources.map(nameOf)))];
+  const arns = pages.flatMap((page) => page.folder.resources);
+  const names = [...new Set(arns.map(nameOf))];
   const accesses = pages.flatMap(({ folder: { entries, resources } }) =>
     entries.map((/** @type {{ reader: Reason, resources: number[] }} */ entry) => ({
       ...entry.reader,
@@ -119,6 +121,7 @@ export async function folderReaders(folder) {
   }
   return {
     names,
+    arns,
     readers: readersOf(found.accesses),
     notes: [...new Set(pages.flatMap((page) => page.notes))],
     gaps: [...new Set([...found.gaps, ...pages.flatMap((page) => page.folder.missing)])],

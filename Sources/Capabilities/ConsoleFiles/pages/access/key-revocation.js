@@ -3,17 +3,23 @@
 import { iam } from "../api/services.js";
 import { ask, button } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
-import { quiet } from "../ui/layout.js";
+import { ago, facts, quiet, time } from "../ui/layout.js";
+import { lastUse, loadUse } from "./key-use.js";
 import { rightsList, rightsOf } from "./user-rights.js";
 
-/** @typedef {{ UserName: string, AccessKeyId: string }} Key */
+/** @typedef {{ UserName: string, AccessKeyId: string, CreateDate: string }} Key */
 
-/** @type {(label: string, key: Key) => Promise<void>} */
-async function confirmRevocation(label, { UserName, AccessKeyId }) {
-  // A leaked key must be revocable even if its rights fail to load.
-  const rights = await rightsOf(UserName).catch(() => undefined);
+/** @type {(key: Key, userARN: string) => Promise<void>} */
+async function confirmRevocation({ UserName, AccessKeyId, CreateDate }, userARN) {
+  // A leaked key must be revocable even if its rights or its last use fail to load.
+  const [rights, use] = await Promise.all([
+    rightsOf(UserName).catch(() => undefined),
+    loadUse(AccessKeyId, userARN).then(lastUse, () => "Could not be loaded"),
+  ]);
   const advice = "If it has leaked, change the secrets that it has read.";
   const content = [
+    facts({ User: UserName, Created: [time(CreateDate), h("small", ago(CreateDate))], "Last use": use }),
+    h("small", "Uses are recorded hourly and for this region only, so the key may be in use now."),
     h("p", "Calls with this key or its token are refused at once, in every environment, and the key's sessions end."),
     rightsList(UserName, rights),
     h("p", `${advice} The audit trail lists its calls. If they include AssumeRole, search for the role too.`),
@@ -22,9 +28,9 @@ async function confirmRevocation(label, { UserName, AccessKeyId }) {
   const change = () => iam("UpdateAccessKey", { UserName, AccessKeyId, Status: "Inactive" });
   const done = `The key is revoked. ${advice}`;
   ask({
-    title: `${label} ${AccessKeyId}?`,
+    title: `Revoke ${AccessKeyId}?`,
     content,
-    label,
+    label: "Revoke",
     tone: "bad",
     needs: undefined,
     change,
@@ -33,8 +39,8 @@ async function confirmRevocation(label, { UserName, AccessKeyId }) {
   });
 }
 
-/** @type {(label: string, key: Key, userARN: string) => Element} */
-export function revokeKeyButton(label, key, userARN) {
+/** @type {(key: Key, userARN: string) => Element} */
+export function revokeKeyButton(key, userARN) {
   const options = { tone: "", of: key.AccessKeyId, needs: ["iam:UpdateAccessKey", userARN] };
-  return button(label, () => confirmRevocation(label, key), options);
+  return button("Revoke", () => confirmRevocation(key, userARN), options);
 }

@@ -2,24 +2,30 @@
 
 import { missingRight } from "../api/rights.js";
 import { accountOf, ownAccount } from "../api/session.js";
+import { button } from "../ui/actions.js";
+import { rotatedSecretName } from "../ui/callers.js";
 import { breakable, h } from "../ui/dom.js";
-import { badge, count, fold, inPages, link, table } from "../ui/layout.js";
+import { badge, count, fold, inPages, link, table, time } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
-import { keyAge, keysOf, lastUse } from "./access-keys.js";
+import { keyAge, keysOf } from "./access-keys.js";
 import { revokeKeyButton } from "./key-revocation.js";
+import { lastUse } from "./key-use.js";
 import { mapInTurns } from "./names.js";
+import { askForToken } from "./token-dialog.js";
 import { principalTitle, TYPES } from "./who-can.js";
 
 /**
  * @typedef {import("./folder-readers.js").Access} Access
  * @typedef {import("./folder-readers.js").Reader} Reader
  * @typedef {import("./folder-readers.js").Report} Report
+ * @typedef {import("./token-creation.js").Key & import("./key-use.js").KeyUse} Key
  */
 
 /** Keys take calls for each user, so they are loaded only for the users on the page. */
 const USERS_PER_PAGE = 10;
 const OTHERS_PER_PAGE = 25;
 const NAMES_SHOWN_MAX = 3;
+const FUNCTION_SERVICE = "lambda.amazonaws.com";
 
 /** @param {Reader} reader */
 const isOwnUser = ({ type, principal }) => type === "user" && accountOf(principal) === ownAccount();
@@ -33,6 +39,18 @@ function title({ principal, type }) {
 function kindOf({ type, accesses }) {
   const isForJobs = accesses.some(({ assumed_by = [] }) => assumed_by.some((each) => each.type === "provider"));
   return isForJobs ? "Role of jobs or pods" : (Reflect.get({ ...TYPES, group: "Group" }, type) ?? "");
+}
+
+/**
+ * Names a reader that is no user. A role counts as a rotation only if nothing but functions can assume it.
+ * @type {(reader: Reader, secretARNs: string[]) => unknown}
+ */
+function who(reader, secretARNs) {
+  const { assumed_by: trusted, assumed_by_is_truncated: isCut, teams } = reader.accesses[0];
+  const isForFunctions = !isCut && !teams?.length && trusted?.every(({ principal }) => principal === FUNCTION_SERVICE);
+  const rotated = isForFunctions && rotatedSecretName(reader.principal, secretARNs);
+  if (!rotated) return [title(reader), h("small", kindOf(reader))];
+  return [h("strong", breakable(`The rotation of ${rotated}`)), h("small", "Role ", title(reader))];
 }
 
 /** @type {(names: string[], total: number) => unknown} */
@@ -87,20 +105,40 @@ async function callsLink(id) {
   return element;
 }
 
+/** @type {(key: Key, userARN: string) => Element} */
+function replaceButton({ UserName: user, AccessKeyId: replaces }, userARN) {
+  const replace = () => askForToken({ subject: user, user, isUserFixed: true, patterns: [], sources: [], replaces });
+  const options = { tone: "", of: replaces, needs: ["iam:CreateAccessKey", userARN] };
+  return button("Replace", replace, options);
+}
+
+/** @type {(key: Key, buttons: unknown) => Promise<Element>} */
+async function keyEntry(key, buttons) {
+  const calls = await callsLink(key.AccessKeyId);
+  return h(
+    "div",
+    h(".row", h("code", key.AccessKeyId), keyAge(key)),
+    h("small", "Created: ", time(key.CreateDate)),
+    h("small", "Last use: ", lastUse(key)),
+    h(".row.key-actions", buttons, calls),
+  );
+}
+
 /** @type {(reader: Reader, isReadOnly: boolean) => Promise<unknown>} */
 async function keysCell({ principal }, isReadOnly) {
   if (await missingRight(["iam:ListAccessKeys", principal])) return h("span.quiet", "You may not see its keys.");
+  /** @type {Key[]} */
   const keys = await keysOf(principal.split("/").at(-1), principal);
-  const lines = keys.map(async (key) => {
-    const calls = await callsLink(key.AccessKeyId);
-    const about = h(
-      "div",
-      h(".row", h("code", key.AccessKeyId), keyAge(key)),
-      h("small", "Last use: ", lastUse(key), calls && [" · ", calls]),
-    );
-    return h(".row.spread", about, key.Status === "Active" && !isReadOnly && revokeKeyButton("Revoke", key, principal));
-  });
-  return keys.length ? h(".stack", await Promise.all(lines)) : h("span.quiet", "No keys");
+  if (!keys.length) return h("span.quiet", "No keys");
+  keys.sort((one, other) => one.CreateDate.localeCompare(other.CreateDate));
+  const changeable = isReadOnly ? [] : keys.filter(({ Status }) => Status === "Active");
+  // A user can have only two keys, so a replacement has no room beside two active ones.
+  const isFull = changeable.length > 1;
+  /** @param {Key} key */
+  const buttons = (key) => [!isFull && replaceButton(key, principal), revokeKeyButton(key, principal)];
+  const entries = await Promise.all(keys.map((key) => keyEntry(key, changeable.includes(key) && buttons(key))));
+  const advice = "Two keys are active. To finish a replacement, deploy the new token, then revoke the old key.";
+  return h(".stack", entries, isFull && h("small", advice));
 }
 
 /**
@@ -119,7 +157,7 @@ export function usersTable(folder, { readers, names, homeRegion }) {
   const users = readers.filter(isOwnUser).sort((one, other) => rank(one) - rank(other));
   return inPages(users, USERS_PER_PAGE, async (/** @type {Reader[]} */ some) => {
     // The permissions are checked up front, so that they are batched into one call.
-    const actions = ["iam:ListAccessKeys", "iam:GetAccessKeyLastUsed", "iam:UpdateAccessKey"];
+    const actions = ["iam:ListAccessKeys", "iam:GetAccessKeyLastUsed", "iam:UpdateAccessKey", "iam:CreateAccessKey"];
     await Promise.all(some.flatMap(({ principal }) => actions.map((action) => missingRight([action, principal]))));
     const cells = await mapInTurns(some, (/** @type {Reader} */ user) =>
       attempt(() => keysCell(user, Boolean(homeRegion))),
@@ -135,13 +173,13 @@ export function usersTable(folder, { readers, names, homeRegion }) {
 }
 
 /** @param {Report} report */
-export function othersTable({ readers, names }) {
+export function othersTable({ readers, names, arns }) {
   const order = ["public", "team", "person", "role"].reverse();
   const others = readers.filter((reader) => !isOwnUser(reader));
   others.sort((one, other) => order.indexOf(other.type) - order.indexOf(one.type));
   /** @type {Record<string, (reader: Reader) => unknown>} */
   const columns = {
-    Who: (reader) => [title(reader), h("small", kindOf(reader))],
+    Who: (reader) => who(reader, arns),
     Reads: (reader) => reads(reader, names.length),
   };
   const draw = (/** @type {Reader[]} */ some) => h(".readers", table(some, columns, "No grant was found."));

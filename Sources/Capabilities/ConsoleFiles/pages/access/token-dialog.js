@@ -20,6 +20,7 @@ import { rightsList } from "./user-rights.js";
  * @property {string[]} patterns What the user is granted to read.
  * @property {[string, string][]} sources The options of `conclave run` that read it.
  * @property {unknown} [warning]
+ * @property {string} [replaces] The ID of the key that the token is to replace.
  */
 
 const signedIn = /** @type {typeof session & { region: string, arn?: string }} */ (session);
@@ -38,7 +39,13 @@ const consent = (label) => checkField(label, checkbox({ required: true }));
  */
 function review({ user, keys = [], rights, obsoleteKey }, patterns, isUserFixed) {
   const keyLines = keys.map(({ AccessKeyId, Status, CreateDate }) =>
-    h("small", `${Status} key `, h("code", AccessKeyId), ", created ", ago(CreateDate)),
+    h(
+      "small",
+      `${Status === "Active" ? "Active" : "Revoked"} key `,
+      h("code", AccessKeyId),
+      ", created ",
+      ago(CreateDate),
+    ),
   );
   // The grant goes to the user, and so to whoever holds its other key.
   const other = patterns.length > 0 && keys.find(({ Status }) => Status === "Active");
@@ -47,7 +54,7 @@ function review({ user, keys = [], rights, obsoleteKey }, patterns, isUserFixed)
   return [
     isUserFixed ? facts : notice("warn", `The user ${user} exists already. The token gets all of its rights.`, facts),
     !isUserFixed && consent("Use this existing user"),
-    obsoleteKey && consent(`Delete the inactive key ${obsoleteKey.AccessKeyId}, since a user can have only two`),
+    obsoleteKey && consent(`Delete the revoked key ${obsoleteKey.AccessKeyId}, since a user can have only two`),
   ];
 }
 
@@ -77,7 +84,7 @@ function addressEditor(cluster) {
 }
 
 /** @param {Purpose} purpose */
-export async function askForToken({ subject, user, isUserFixed, patterns, sources, warning }) {
+export async function askForToken({ subject, user, isUserFixed, patterns, sources, warning, replaces }) {
   const [cluster, known] = await Promise.all([
     describeCluster(signedIn.region),
     isUserFixed ? planToken(user) : undefined,
@@ -106,7 +113,7 @@ export async function askForToken({ subject, user, isUserFixed, patterns, source
     const created = await createToken(plan, patterns, connection);
     mayHaveChanged = false;
     dialog.close();
-    showToken(subject, created, connection, sources);
+    showToken(subject, created, connection, sources, replaces);
   }
 
   /** @param {Error} error */
@@ -119,12 +126,13 @@ export async function askForToken({ subject, user, isUserFixed, patterns, source
   const granted = patterns.map((pattern, index) => [index > 0 && " and ", h("code", breakable(pattern))]);
   const content = [
     patterns.length > 0 && h("p", "The token lets an application read ", granted, ", until you revoke it."),
+    replaces && h("p", "The new token has the same rights. The old one works until you revoke it."),
     warning,
     !isUserFixed && field("User", name, "The application's name in the audit trail. A missing user is created."),
     reviewPlace,
     addresses.element,
   ];
-  const title = `Create a token for ${subject}`;
+  const title = replaces ? `Replace the token of ${subject}` : `Create a token for ${subject}`;
   /** @param {() => void} close */
   const build = (close) =>
     form(content, [submitButton("Create token", "", undefined), button("Cancel", close)], () => create().catch(report));

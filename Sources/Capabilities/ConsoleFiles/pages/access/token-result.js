@@ -14,7 +14,29 @@ const PROMPT = `CONCLAVE_APP_TOKEN=$(bash -c 'read -rsp "Token: " t; echo "$t"')
 /** @param {[string, string][]} sources */
 function commandFor(sources) {
   const options = sources.map(([option, name]) => `${option}${name.startsWith("-") ? "=" : " "}${shellWord(name)}`);
-  return options.length ? `conclave run ${options.join(" ")} -- ./app` : "conclave whoami";
+  return options.length ? `conclave run ${options.join(" ")} --restart -- ./app` : "conclave whoami";
+}
+
+const setToken = () => ["Set it as ", h("code", "CONCLAVE_APP_TOKEN"), " in your platform's secret settings."];
+
+/** @type {(command: string, startsProgram: boolean) => unknown} */
+function firstUse(command, startsProgram) {
+  const restart = " restarts the program when one of its secrets changes, so that it gets a rotated password.";
+  return [
+    h("p", setToken(), " It is the only setting that this command needs:"),
+    copyable(command, "the command"),
+    startsProgram && h("small", h("code", "--restart"), restart),
+  ];
+}
+
+/** @param {string} oldKeyID */
+function replacementSteps(oldKeyID) {
+  return h(
+    "ol",
+    h("li", setToken()),
+    h("li", "Deploy the application again, with the same command."),
+    h("li", "Come back to this tab, and revoke the old key ", h("code", oldKeyID), "."),
+  );
 }
 
 /**
@@ -22,12 +44,12 @@ function commandFor(sources) {
  * @param {{ user: string, keyID: string, rights?: string[], token: string }} created
  * @param {import("./token-connection.js").Connection} connection
  * @param {[string, string][]} sources The options of `conclave run`.
+ * @param {string} [replaces] The ID of the key that the token is to replace.
  */
-export function showToken(subject, { user, keyID, rights, token }, { endpoints, region, notes }, sources) {
+export function showToken(subject, { user, keyID, rights, token }, { endpoints, region, notes }, sources, replaces) {
   const options = { tone: "" };
   const { place, toggle } = revealer("Show token", hiddenValue(), () => h("pre", token), options);
   const command = commandFor(sources);
-  const variable = h("code", "CONCLAVE_APP_TOKEN");
   const prompting = [
     copyable(`${PROMPT} ${command}`, "the command that asks for the token"),
     h("small", "This asks for the token, so that it stays out of your shell's history."),
@@ -42,16 +64,11 @@ export function showToken(subject, { user, keyID, rights, token }, { endpoints, 
     notice("warn", "Copy the token now. Nobody can see it again."),
     h(".row", copyButton, toggle),
     place,
-    h(
-      "p",
-      "Set it as ",
-      variable,
-      " in your platform's secret settings. It is the only setting that this command needs:",
-    ),
-    copyable(command, "the command"),
+    replaces ? replacementSteps(replaces) : firstUse(command, sources.length > 0),
     notes.length > 0 && h("small", notes.join(" ")),
     fold("Try it in a terminal", prompting),
     fold("User, rights and addresses", details),
   );
-  dialog.addEventListener("close", () => changed("The token is created.", undefined));
+  const done = `The token is created.${replaces ? ` Once it is deployed, revoke ${replaces}.` : ""}`;
+  dialog.addEventListener("close", () => changed(done, undefined));
 }

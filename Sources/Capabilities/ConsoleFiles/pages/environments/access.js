@@ -9,7 +9,7 @@ import { ownAccessCard } from "../requests/own-access.js";
 import { button, copyable } from "../ui/actions.js";
 import { breakable, h, notice } from "../ui/dom.js";
 import { ownSecretName } from "../ui/folders.js";
-import { address, card, quiet } from "../ui/layout.js";
+import { address, card, link, quiet } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
 import { applicationHeading, applicationTabs, applicationTitle } from "./application-tabs.js";
 import { queryOf } from "./applications.js";
@@ -17,6 +17,7 @@ import { applicationName } from "./discovery.js";
 import { applicationIn, stageOf } from "./stages.js";
 
 const TOKEN_NEEDS = [["iam:CreateAccessKey"], ["iam:ListAccessKeys"], ["iam:PutUserPolicy"]];
+const AUDIT_NEEDS = ["conclave:SearchAuditRecords", "*"];
 const HOME_ADVICE = "Create and revoke tokens in that region's console. If it is lost, promote its standby first.";
 const LIMITS =
   "These are the readers of today's secrets in this region, and not of parameters. Whoever may change grants or policies can become one. " +
@@ -90,7 +91,18 @@ async function readersOf(folder) {
     h("h3", "People, teams and jobs"),
     others,
   ];
-  return { content, homeRegion };
+  return { content, homeRegion, names: report.names };
+}
+
+/**
+ * The audit page searches for one name, so a JSON secret beside the folder gets a link of its own.
+ * @type {(folder: string, names: string[]) => Promise<Element[]>}
+ */
+async function auditLinks(folder, names) {
+  if (await missingRight(AUDIT_NEEDS)) return [];
+  const own = ownSecretName(folder);
+  const searches = new Set(names.includes(own) ? [own, folder] : [folder]);
+  return [...searches].map((secret) => link(`Audit trail of ${secret}`, "audit", { secret }));
 }
 
 /** @type {(folder: string, folders: string[], maySee: boolean, mayCreate: boolean) => Promise<Element>} */
@@ -98,21 +110,30 @@ async function environmentCard(folder, folders, maySee, mayCreate) {
   const failed = (/** @type {Error} */ error) => ({
     content: [quiet("The readers are not known."), problem(error)],
     homeRegion: undefined,
+    names: [],
   });
   const readers = maySee ? await readersOf(folder).catch(failed) : undefined;
   const request = !mayCreate && [quiet("To get a token, send this to an administrator:"), requestText(folder)];
-  return card(breakable(folder), !readers?.homeRegion && tokenButton(folder, folders), readers?.content, request);
+  const actions = [
+    await auditLinks(folder, readers?.names ?? []),
+    !readers?.homeRegion && tokenButton(folder, folders),
+  ];
+  return card(breakable(folder), actions, readers?.content, request);
 }
 
 /** @param {string[]} folders */
 export async function accessPage(folders) {
-  const missing = await Promise.all([["conclave:ListSecretAccess", "*"], TOKEN_NEEDS].map(missingRight));
-  const [maySee, mayCreate] = missing.map((right) => !right);
+  // The right to search is checked here too, so that all checks are batched into one call.
+  const needs = [["conclave:ListSecretAccess", "*"], TOKEN_NEEDS, ["conclave:ListAccessGrants", "*"], AUDIT_NEEDS];
+  const missing = await Promise.all(needs.map(missingRight));
+  const [maySee, mayCreate, maySeeGrants] = missing.map((right) => !right);
   const [own, ...cards] = await Promise.all([
     !maySee && ownAccessCard(),
     ...folders.map((folder) => environmentCard(folder, folders, maySee, mayCreate)),
   ]);
+  const grants = h("p", "To give a team access, or to see who may write, open ", link("Grants", "access"), ".");
   const limits = [
+    maySeeGrants && grants,
     !mayCreate && h("p", "A token lets an application read one environment. An administrator creates it."),
     !maySee &&
       notice("", "You may not see who else can read this application.", h("p", "Ask an administrator or an auditor.")),

@@ -134,7 +134,9 @@ export function planQuestions() {
       ? "Recommended: with the login of a user who may create users, two users take turns and no login fails."
       : "Needed only if the user may not change its own password.";
     const later = "You can add it later, on the secret's Rotation tab.";
-    fill(administratorHint, Login.Administrator ? "Enter a name to change the administrator." : `${reason} ${later}`);
+    const format = "The secret holds that login as a URL, or as JSON with engine, host, username and password.";
+    const hint = Login.Administrator ? ["Enter a name to change the administrator.", format] : [reason, format, later];
+    fill(administratorHint, hint.join(" "));
   }
 
   /** @param {string} failure The text of a failed check. */

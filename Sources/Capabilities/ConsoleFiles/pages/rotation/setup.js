@@ -65,7 +65,8 @@ export async function openSetup(SecretId) {
 
   function draw() {
     planned.hidden = !kinds.usesPlan();
-    fill(submitter, !canApply() ? "Update the plan" : schedule.read().RotateImmediately ? "Save and rotate" : "Save");
+    const planLabel = plan?.Login && !plan.Refusal ? "Update the plan" : "Show the plan";
+    fill(submitter, !canApply() ? planLabel : schedule.read().RotateImmediately ? "Save and rotate" : "Save");
   }
 
   /** Shows the plan for the present input, and returns whether it is the one that was on display. */

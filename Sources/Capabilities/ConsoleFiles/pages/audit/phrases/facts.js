@@ -7,6 +7,7 @@ import { resourceCount } from "../records.js";
  * @typedef {object} AuditRecord
  * @property {string} outcome
  * @property {boolean} readOnly
+ * @property {boolean} [takesBack] Set by a list whose older records show that the version was current before.
  * @property {string[]} secrets
  * @property {{ ARN: string, type: string, accountId: string }[]} resources
  * @property {Record<string, any> | null} requestParameters
@@ -34,6 +35,7 @@ export function factsOf(record) {
     isShortBatch: isAnswered && (valueCount === 0 || valueCount < resourceCount(record)),
     isDraft: Array.isArray(versionStages) && !versionStages.includes("AWSCURRENT"),
     wroteVersion: responseElements?.versionId,
+    takesBack: record.takesBack,
     changesCurrent: versionStage === "AWSCURRENT" && to && to !== from,
     removesLabel: from && !to,
     rotatesLater: given.rotateImmediately === false,

@@ -113,8 +113,8 @@ export const iam = {
   UntagRole: "removed tags from {role}",
   UntagUser: "removed tags from {user}",
   UpdateAccessKey: {
-    deactivates: "deactivated an access key of {user}",
-    activates: "enabled an access key of {user}",
+    deactivates: "revoked an access key of {user}",
+    activates: "activated an access key of {user}",
     otherwise: "updated an access key of {user}",
   },
   UpdateAssumeRolePolicy: "changed the trust policy of {role}",

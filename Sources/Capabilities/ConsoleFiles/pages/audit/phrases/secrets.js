@@ -27,6 +27,7 @@ export const secretsmanager = {
   UntagResource: "removed tags from {secret}",
   UpdateSecret: { wroteVersion: "changed the value of {secret}", otherwise: "updated {secret}" },
   UpdateSecretVersionStage: {
+    takesBack: "took back a change of {secret}",
     changesCurrent: "made another version of {secret} current",
     removesLabel: "removed a version label from {secret}",
     otherwise: "moved a version label of {secret}",
