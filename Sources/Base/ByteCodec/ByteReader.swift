@@ -97,6 +97,11 @@ public struct ByteReader {
     /// - Parameter bits: The maximum width, a multiple of seven. The default exceeds nearly every limit in use.
     @inlinable
     mutating func readVarint(bits: Int = 35) throws(DecodingFailure) -> Int {
+        // Nearly all lengths take one byte.
+        if offset < bytes.count, bytes[offset] < 0x80 {
+            defer { offset += 1 }
+            return Int(bytes[offset])
+        }
         var count = 0
         for shift in stride(from: 0, to: bits, by: 7) {
             let byte = try number(UInt8.self)
@@ -152,11 +157,14 @@ public struct ByteReader {
     @inlinable
     public mutating func text(max: Int, expecting likelyText: String) throws(DecodingFailure) -> String {
         var lookahead = self
-        guard try lookahead.take(try lookahead.count(max: max)).elementsEqual(likelyText.utf8) else {
-            return try text(max: max)
-        }
+        guard try lookahead.fieldEquals(likelyText, max: max) else { return try text(max: max) }
         self = lookahead
         return likelyText
+    }
+
+    /// Consumes a length-prefixed field, and compares it with `text` without copying it.
+    public mutating func fieldEquals(_ text: String, max: Int) throws(DecodingFailure) -> Bool {
+        text.hasUTF8(try take(try count(max: max)))
     }
 
     // MARK: Nested values

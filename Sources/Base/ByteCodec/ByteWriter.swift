@@ -27,8 +27,21 @@ extension [UInt8]: ByteWriter {
     @inlinable
     public mutating func write(raw bytes: RawSpan) {
         bytes.withUnsafeBytes {
-            // Flags, tags and most lengths are a single byte, for which this is twice as fast.
-            if $0.count == 1 { append($0[0]) } else { append(contentsOf: $0) }
+            // Flags, tags and most lengths are a single byte, which needs no call of `memcpy`.
+            if $0.count == 1 { append($0[0]) } else { append(copying: $0) }
+        }
+    }
+
+    /// Appends with one `memcpy`. `append(contentsOf:)` also prepares for a sequence of unknown length, which costs
+    /// more than copying a short field.
+    @usableFromInline
+    mutating func append(copying source: UnsafeRawBufferPointer) {
+        guard !source.isEmpty else { return }
+        append(addingCapacity: source.count) { added in
+            added.withUnsafeMutableBufferPointer { destination, initializedCount in
+                UnsafeMutableRawBufferPointer(destination).copyMemory(from: source)
+                initializedCount = source.count
+            }
         }
     }
 }
@@ -96,9 +109,11 @@ extension ByteWriter {
 
 /// Counts bytes without storing them, to compute the length prefix of an encoding.
 public struct ByteCounter: ByteWriter {
-    public private(set) var count = 0
+    @usableFromInline var writtenCount = 0
 
-    public init() {}
+    @inlinable public var count: Int { writtenCount }
 
-    public mutating func write(raw bytes: RawSpan) { count += bytes.byteCount }
+    @inlinable public init() {}
+
+    @inlinable public mutating func write(raw bytes: RawSpan) { writtenCount += bytes.byteCount }
 }

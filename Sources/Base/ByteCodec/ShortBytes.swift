@@ -1,10 +1,12 @@
 /// Up to 640 bytes stored inline, without a heap allocation. Used for row keys and their associated data.
 public struct ShortBytes: ByteWriter, Sendable {
     /// Enough for LMDB's longest key plus the fields around it.
-    public static let capacity = 640
+    @inlinable public static var capacity: Int { 640 }
 
     @usableFromInline var storage = InlineArray<640, UInt8>(repeating: 0)
-    public private(set) var count = 0
+    @usableFromInline var writtenCount = 0
+
+    @inlinable public var count: Int { writtenCount }
 
     @inlinable public init() {}
 
@@ -16,21 +18,22 @@ public struct ShortBytes: ByteWriter, Sendable {
     }
 
     /// - Precondition: The bytes fit. Callers must bound the size of what they write.
+    @inlinable
     public mutating func write(raw bytes: RawSpan) {
-        let end = count + bytes.byteCount
-        precondition(end <= Self.capacity, "the bytes must fit the inline capacity")
-        var destination = storage.mutableSpan
-        bytes.withUnsafeBytes { source in
-            destination.withUnsafeMutableBytes {
-                UnsafeMutableRawBufferPointer(rebasing: $0[count..<end]).copyMemory(from: source)
+        let start = writtenCount
+        precondition(bytes.byteCount <= Self.capacity - start, "the bytes must fit the inline capacity")
+        withUnsafeMutableBytes(of: &storage) { storage in
+            bytes.withUnsafeBytes {
+                guard let destination = storage.baseAddress, let source = $0.baseAddress else { return }
+                (destination + start).copyMemory(from: source, byteCount: $0.count)
             }
         }
-        count = end
+        writtenCount = start + bytes.byteCount
     }
 
-    public var span: Span<UInt8> {
+    @inlinable public var span: Span<UInt8> {
         @_lifetime(borrow self)
-        borrowing get { storage.span.extracting(first: count) }
+        borrowing get { storage.span.extracting(first: writtenCount) }
     }
 
     /// A copy of the bytes as an array.

@@ -151,9 +151,10 @@ package enum MessageWrap {
             guard bytes.count > 3, bytes[0] == version, bytes[1] == algorithm else { return nil }
             let saltOffset = 3 + Int(bytes[2])
             guard bytes.count >= saltOffset + saltAndNonceByteCount + AESGCM.tagByteCount else { return nil }
-            let reference = UnsafeRawBufferPointer(rebasing: bytes[3..<saltOffset]).bindMemory(to: UInt8.self)
-            if reference.elementsEqual(likelyReference.utf8) { return (likelyReference, saltOffset) }
-            guard let text = try? UTF8Span(validating: reference.span) else { return nil }
+            let reference = UnsafeRawBufferPointer(rebasing: bytes[3..<saltOffset])
+            if likelyReference.hasUTF8(reference) { return (likelyReference, saltOffset) }
+            let utf8 = reference.bindMemory(to: UInt8.self)
+            guard let text = try? UTF8Span(validating: utf8.span) else { return nil }
             return (String(copying: text), saltOffset)
         }
     }

@@ -4,7 +4,7 @@ import Requests
 /// Builds table keys, whose byte order is the order of the rows. Unlike a ``RowKey``, they need no
 /// allocation, so capabilities add those that every request uses.
 package enum StateKeys {
-    package static func number(_ number: UInt64) -> ShortBytes { ShortBytes { $0.write(number) } }
+    package static func number(_ number: UInt64) -> NumberKey { NumberKey(number) }
 
     package static func account(_ account: AccountID) -> ShortBytes { ShortBytes { $0.write(account) } }
 

@@ -9,6 +9,46 @@ struct ByteCodecTests {
         try ByteReader.decode(bytes.span.bytes, body)
     }
 
+    @Test func `arrays, inline bytes and counters agree on fields of every length`() {
+        for count in 0...638 {
+            let field = (0..<count).map { UInt8(truncatingIfNeeded: $0 + 1) }
+            var array: [UInt8] = [7]
+            let shared = array
+            array.write(raw: field)
+            array.write(9 as UInt8)
+            let inline = ShortBytes {
+                $0.write(7 as UInt8)
+                $0.write(raw: field)
+                $0.write(9 as UInt8)
+            }
+            var counter = ByteCounter()
+            counter.write(raw: field)
+            #expect(array == [7] + field + [9])
+            #expect(shared == [7])
+            #expect(inline.array == array)
+            #expect(counter.count == count)
+        }
+    }
+
+    @Test func `a number key is big-endian`() {
+        #expect(NumberKey(0x0102_0304_0506_0708).array == [1, 2, 3, 4, 5, 6, 7, 8])
+    }
+
+    @Test func `a field equals only the text with the same bytes`() throws {
+        let texts = [
+            "", "a", "b", "ab", "\u{E9}", "e\u{301}", "longer than a small string", "longer than a small strinG",
+        ]
+        for stored in texts {
+            var bytes: [UInt8] = []
+            bytes.write(stored)
+            for text in texts {
+                let isEqual = try read(bytes) { reader throws(DecodingFailure) in try reader.fieldEquals(text, max: 99)
+                }
+                #expect(isEqual == stored.utf8.elementsEqual(text.utf8))
+            }
+        }
+    }
+
     @Test func `numbers are big-endian, and lengths have three forms`() throws {
         var bytes: [UInt8] = []
         bytes.write(0x0102 as UInt16)

@@ -19,11 +19,12 @@ extension ByteWriter {
 extension ByteReader {
     /// - Parameter expectedName: If it matches the encoded name, its string is reused to avoid an allocation.
     package mutating func name(expecting expectedName: SecretName? = nil) throws(DecodingFailure) -> SecretName {
-        let text =
-            if let expectedName { try text(max: StateLimits.nameBytesMax, expecting: expectedName.rawValue) } else {
-                try text(max: StateLimits.nameBytesMax)
-            }
-        guard let name = SecretName(text) else { throw .malformedText }
+        var lookahead = self
+        if let expectedName, try lookahead.fieldEquals(expectedName.rawValue, max: StateLimits.nameBytesMax) {
+            self = lookahead
+            return expectedName
+        }
+        guard let name = SecretName(try text(max: StateLimits.nameBytesMax)) else { throw .malformedText }
         return name
     }
 
@@ -40,7 +41,13 @@ extension ByteReader {
         var lookahead = self
         if try lookahead.count(max: max) == 1 {
             self = lookahead
-            return try label().singletonArray
+            for labels in StagingLabel.builtInSingletonArrays {
+                var probe = self
+                guard try probe.fieldEquals(labels[0].rawValue, max: StateLimits.labelBytesMax) else { continue }
+                self = probe
+                return labels
+            }
+            return [try label()]
         }
         return try list(max: max) { reader throws(DecodingFailure) in try reader.label() }
     }

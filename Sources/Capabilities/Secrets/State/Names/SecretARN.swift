@@ -14,7 +14,9 @@ package struct ARNSuffix: ByteExactText {
 
     /// - Parameter text: Six ASCII letters or digits; nil for anything else.
     package init?(_ text: String) {
-        guard text.utf8.count == Self.characterCount, text.utf8.allSatisfy(\.isASCIIAlphanumeric) else { return nil }
+        guard text.utf8.count == Self.characterCount,
+            text.utf8.span.withUnsafeBufferPointer({ $0.allSatisfy(\.isASCIIAlphanumeric) })
+        else { return nil }
         rawValue = text
     }
 
@@ -66,7 +68,10 @@ package struct SecretARN: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// Inlined, so that each `lead` is copied as a constant.
+    ///
     /// - Returns: Where the text goes on.
+    @inline(__always)
     private static func write(_ lead: StaticString, _ piece: consuming String, to text: UnsafeMutableBufferPointer<UInt8>, at start: Int) -> Int {
         let next = lead.withUTF8Buffer { text[start...].initialize(fromContentsOf: $0) }
         return piece.withUTF8 { text[next...].initialize(fromContentsOf: $0) }

@@ -8,9 +8,9 @@ package struct SecretName: ByteExactText {
     /// - Parameter text: 1 to 512 of the characters that AWS names in "Invalid name. Must be a valid name containing
     ///   alphanumeric characters, or any of the following: -/_+=.@!"; nil for anything else.
     package init?(_ text: String) {
-        guard (1...StateLimits.nameBytesMax).contains(text.utf8.count), text.utf8.allSatisfy(Self.isAllowed) else {
-            return nil
-        }
+        let bytes = text.utf8.span
+        guard (1...StateLimits.nameBytesMax).contains(bytes.count) else { return nil }
+        for index in bytes.indices where !Self.isAllowed(bytes[index]) { return nil }
         rawValue = text
     }
 
@@ -42,5 +42,5 @@ package struct StagingLabel: ByteExactText {
 
     /// An array of just this label. Most versions have a single built-in label, so those arrays are preallocated.
     var singletonArray: [StagingLabel] { Self.builtInSingletonArrays.first { $0[0] == self } ?? [self] }
-    private static let builtInSingletonArrays = builtIn.map { [$0] }
+    static let builtInSingletonArrays = builtIn.map { [$0] }
 }

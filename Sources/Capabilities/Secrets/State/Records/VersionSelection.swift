@@ -61,9 +61,4 @@ extension ByteReader {
         for _ in 0..<count where try fieldEquals(label, max: StateLimits.labelBytesMax) { return true }
         return false
     }
-
-    /// Reads a field and compares it, without copying it.
-    private mutating func fieldEquals(_ text: String, max: Int) throws(DecodingFailure) -> Bool {
-        try take(try count(max: max)).elementsEqual(text.utf8)
-    }
 }

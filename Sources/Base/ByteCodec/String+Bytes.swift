@@ -1,0 +1,12 @@
+internal import Glibc
+
+extension String {
+    /// Whether the UTF-8 of this text is exactly `bytes`. Not for secrets: the time tells where they differ.
+    public func hasUTF8(_ bytes: UnsafeRawBufferPointer) -> Bool {
+        guard utf8.count == bytes.count else { return false }
+        return utf8.span.bytes.withUnsafeBytes {
+            guard let start = $0.baseAddress, let otherStart = bytes.baseAddress else { return true }
+            return memcmp(start, otherStart, bytes.count) == 0
+        }
+    }
+}
