@@ -36,7 +36,8 @@ package enum AESGCM {
 
     /// Writes the ciphertext and tag to `output`, which must have exactly their combined length.
     ///
-    /// Only for non-secret plaintext: the key stays in the thread's cipher context until the next message.
+    /// The key stays in the thread's cipher context until the next message. If the plaintext is secret, seal another
+    /// message at once or call ``wipeCachedKey()``.
     package static func seal(
         _ plaintext: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan, into output: UnsafeMutableRawBufferPointer
     ) {

@@ -35,12 +35,13 @@ final class KeySet: Sendable {
             }
             let domainWrappingKey = try open(.domain, under: root)
             self.term = term
+            let aadPrefix = AssociatedData(
+                clusterID: file.clusterID, purpose: .record, keyReference: domainWrappingKey.reference
+            ).bytes
+            let saltKey = HMACKey(domainWrappingKey.messageKey(.recordSalt, salt: RawSpan()))
             domainKey = Keyring.DomainKey(
-                wrappingKey: domainWrappingKey,
-                recordSaltKey: HMACKey(domainWrappingKey.messageKey(.recordSalt, salt: RawSpan())),
-                recordAADPrefix: AssociatedData(
-                    clusterID: file.clusterID, purpose: .record, keyReference: domainWrappingKey.reference
-                ).bytes)
+                wrappingKey: domainWrappingKey, recordSaltKey: PrefixedHMACKey(saltKey, likelyPrefix: aadPrefix),
+                recordAADPrefix: aadPrefix)
             secretsManagerKey = try open(.secretsManager, under: domainWrappingKey)
             credentialsKey = try open(.credentials, under: domainWrappingKey)
         }
@@ -58,7 +59,7 @@ final class KeySet: Sendable {
     let keyEncryptionKeys: [String: WrappingKey]
     /// The HMAC key for the fingerprints that `apply` compares. Never rotated, since a new key would make equal values
     /// look different.
-    let fingerprintKey: HMACKey
+    let fingerprintKey: PrefixedHMACKey
 
     init(_ file: KeyringFile, root: SecretBytes) throws(KeyringError) {
         let rootKey = WrappingKey(root: root, id: file.rootKeyID, clusterID: file.clusterID)
@@ -76,7 +77,11 @@ final class KeySet: Sendable {
                 ($0.reference, $0)
             }
         )
-        fingerprintKey = HMACKey(try file.open(Self.fingerprintReference, under: newest.domainKey.wrappingKey))
+        fingerprintKey = PrefixedHMACKey(
+            HMACKey(try file.open(Self.fingerprintReference, under: newest.domainKey.wrappingKey)),
+            likelyPrefix: AssociatedData(
+                clusterID: file.clusterID, purpose: .fingerprint, keyReference: Self.fingerprintReference
+            ).bytes)
     }
 
     func generation(withDomainKey reference: String) -> Generation? {

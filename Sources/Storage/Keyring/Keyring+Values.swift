@@ -76,12 +76,15 @@ extension Keyring {
         let dataKey = SecretBytes.random(count: AESGCM.keyByteCount)
         let padded = Padding.pad(value)
         let nonce = SecureRandom.bytes(AESGCM.nonceByteCount)
-        var ciphertext: [UInt8] = []
-        ciphertext.reserveCapacity(nonce.count + padded.count + AESGCM.tagByteCount)
-        ciphertext += nonce
-        valueAssociatedData(context).withBytes {
-            AESGCM.seal(padded.bytes, key: dataKey.bytes, nonce: nonce.span.bytes, aad: $0, appendingTo: &ciphertext)
+        let byteCount = nonce.count + padded.count + AESGCM.tagByteCount
+        let ciphertext = [UInt8](unsafeUninitializedCapacity: byteCount) { buffer, count in
+            let output = UnsafeMutableRawBufferPointer(buffer)
+            output.copyBytes(from: nonce)
+            let sealed = UnsafeMutableRawBufferPointer(rebasing: output[nonce.count..<byteCount])
+            valueAssociatedData(context).withBytes { AESGCM.seal(padded.bytes, key: dataKey.bytes, nonce: nonce.span.bytes, aad: $0, into: sealed) }
+            count = byteCount
         }
+        // Wrapping overwrites the data key in this thread's cipher context, and then wipes the context.
         return wrap(dataKey, of: ciphertext[...], for: context, under: material)
     }
 

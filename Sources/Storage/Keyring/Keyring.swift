@@ -30,7 +30,7 @@ package final class Keyring: Sendable {
     struct DomainKey: Sendable {
         let wrappingKey: WrappingKey
         /// Derives the salts of records; see ``Keyring/sealRecord(_:table:key:revision:term:)``.
-        let recordSaltKey: HMACKey
+        let recordSaltKey: PrefixedHMACKey
         /// The prefix of every record's associated data. The fields that identify the record follow it.
         let recordAADPrefix: [UInt8]
     }

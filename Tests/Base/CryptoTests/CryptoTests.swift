@@ -79,6 +79,22 @@ struct HMACTests {
         #expect(key.authenticate(bytes(data).span.bytes).hex == tag)
         #expect(key.authenticate(bytes(data).span.bytes).hex == tag, "a key works more than once")
     }
+
+    @Test("a precomputed prefix changes no result", arguments: [0, 1, 63, 64, 65, 128, 150])
+    func prefixed(prefixCount: Int) {
+        let keyBytes = [UInt8](1...32)
+        let key = HMACKey(keyBytes.span.bytes)
+        let message = [UInt8](0...255)
+        let suffix: [UInt8] = [1, 2, 3]
+        let prefixedKey = PrefixedHMACKey(key, likelyPrefix: Array(message.prefix(prefixCount)))
+        for count in 0...message.count {
+            for data in [Array(message.prefix(count)), Array(message.suffix(count))] {
+                let expected = key.authenticate(data.span.bytes, suffix.span.bytes).hex
+                let actual = prefixedKey.authenticate(data.span.bytes, suffix.span.bytes).hex
+                #expect(actual == expected)
+            }
+        }
+    }
 }
 
 @Suite("AES-256-GCM (SP 800-38D)")

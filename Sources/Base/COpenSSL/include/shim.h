@@ -28,7 +28,8 @@
 static inline void *shim_secure_malloc(size_t count) { return OPENSSL_secure_malloc(count); }
 static inline void shim_secure_clear_free(void *p, size_t count) { OPENSSL_secure_clear_free(p, count); }
 static inline void *shim_malloc(size_t count) { return OPENSSL_malloc(count); }
-static inline void shim_clear_free(void *p, size_t count) { OPENSSL_clear_free(p, count); }
+/// As `OPENSSL_clear_free`, but with `explicit_bzero`, which is ten times as fast. `p` may be NULL.
+void shim_clear_free(void *p, size_t count);
 
 // SHA-256 and HMAC-SHA-256, without an allocation
 
@@ -43,8 +44,11 @@ typedef struct {
 
 /// `block` has the 64 bytes of a key, or a shorter one with zeros behind it.
 void shim_hmac_key(shim_hmac_halves *key, const unsigned char *block);
-/// The authenticator of two pieces of data, one behind the other: 32 bytes.
-void shim_hmac_sha256(const shim_hmac_halves *key, const void *data, size_t count, const void *more, size_t more_count, unsigned char *out);
+/// Hashes the first `count` bytes of a message into a key from `shim_hmac_key`. `count` must be a multiple of 64.
+void shim_hmac_absorb(shim_hmac_halves *key, const void *data, size_t count);
+/// The authenticator of the `absorbed_count` bytes that the key has absorbed, then `data`, then `more`: 32 bytes.
+void shim_hmac_sha256(const shim_hmac_halves *key, size_t absorbed_count, const void *data, size_t count, const void *more, size_t more_count,
+                      unsigned char *out);
 
 /// Random bytes that will be public, as nonces and identifiers are: the thread has OpenSSL's generator make many at a time, as one call takes two
 /// microseconds. Not for keys, and not for a process that forks. Returns 1 on success.
