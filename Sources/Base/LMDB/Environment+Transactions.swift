@@ -142,11 +142,15 @@ extension Environment {
     /// Returns the write transaction's cursor for a table, and opens it on first use. Reuse saves an allocation, and
     /// the descent from the root if the next key is on the same page.
     func writeCursor(for database: MDB_dbi, in transaction: OpaquePointer) -> (status: Int32, cursor: OpaquePointer?) {
-        let index = Int(database)
-        while writeCursors.count <= index { writeCursors.append(nil) }
-        if let cursor = writeCursors[index] { return (MDB_SUCCESS, cursor) }
-        let status = mdb_cursor_open(transaction, database, &writeCursors[index])
-        return (status, writeCursors[index])
+        // Passing the array once takes one exclusivity check, where each use of the property would take its own.
+        func cursor(in cursors: inout [OpaquePointer?]) -> (status: Int32, cursor: OpaquePointer?) {
+            let index = Int(database)
+            while cursors.count <= index { cursors.append(nil) }
+            if let cursor = cursors[index] { return (MDB_SUCCESS, cursor) }
+            let status = mdb_cursor_open(transaction, database, &cursors[index])
+            return (status, cursors[index])
+        }
+        return cursor(in: &writeCursors)
     }
 
     /// Commits the writer's transaction; LMDB frees it in any case.

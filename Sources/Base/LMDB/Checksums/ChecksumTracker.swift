@@ -19,6 +19,23 @@ final class ChecksumTracker: @unchecked Sendable {
         let key: [UInt8]
     }
 
+    /// What every change of a row updates. It is one property, because each access to a property of a class costs an
+    /// exclusivity check.
+    private struct WriterState {
+        /// By table handle.
+        var checksums: [TableChecksum] = []
+        var rewrittenPages = RewrittenPages()
+        var changes: Set<Change>?
+
+        mutating func recordChange(
+            _ key: UnsafeRawBufferPointer, in database: MDB_dbi, from old: UInt64?, to new: UInt64?
+        ) {
+            checksums[Int(database)].replace(old, with: new)
+            rewrittenPages.recordChange(key, in: database)
+            changes?.insert(Change(database: database, key: [UInt8](key)))
+        }
+    }
+
     /// False while the stored checksums are missing or outdated. Reads are then not checked, and commits store no
     /// checksums.
     let isCurrent = Atomic(false)
@@ -33,30 +50,33 @@ final class ChecksumTracker: @unchecked Sendable {
     private(set) var tables: [Table] = []
     /// The changes since a ``Compaction`` last collected them. Nil if no compaction is running, or a table was emptied
     /// meanwhile.
-    var changes: Set<Change>?
+    var changes: Set<Change>? {
+        get { current.changes }
+        set { current.changes = newValue }
+    }
 
     /// Of the open transaction.
-    private(set) var rewrittenPages = RewrittenPages()
+    var rewrittenPages: RewrittenPages { current.rewrittenPages }
 
     /// The table that stores the checksums.
     private(set) var storageTable: MDB_dbi = 0
     /// Whether the next commit must store the checksums.
     var isDirty = false
 
-    /// `committedChecksums` and `currentChecksums` are indexed by LMDB's table handle.
+    /// By table handle.
     private var committedChecksums: [TableChecksum] = []
-    private var currentChecksums: [TableChecksum] = []
+    private var current = WriterState()
 
     func open(_ tables: [(table: Table, checksum: TableChecksum)], storage: MDB_dbi, isCurrent: Bool, isChanged: Bool) {
         self.tables = tables.map(\.table)
         self.storageTable = storage
-        currentChecksums = Array(repeating: TableChecksum(), count: Int(tables.map(\.table.database).max() ?? 0) + 1)
+        current.checksums = Array(repeating: TableChecksum(), count: Int(tables.map(\.table.database).max() ?? 0) + 1)
         for (table, checksum) in tables {
-            currentChecksums[Int(table.database)] = checksum
+            current.checksums[Int(table.database)] = checksum
             setKnownEmpty(isCurrent && checksum.count == 0, table.database)
         }
-        committedChecksums = currentChecksums
-        rewrittenPages = RewrittenPages(handleCount: currentChecksums.count)
+        committedChecksums = current.checksums
+        current.rewrittenPages = RewrittenPages(handleCount: current.checksums.count)
         self.isDirty = isChanged
         self.isCurrent.store(isCurrent, ordering: .relaxed)
         committedChecksum.store(contentChecksum, ordering: .relaxed)
@@ -77,23 +97,21 @@ final class ChecksumTracker: @unchecked Sendable {
 
     func recordChange(_ key: UnsafeRawBufferPointer, in database: MDB_dbi, from old: UInt64?, to new: UInt64?) {
         if isKnownEmpty(database) { setKnownEmpty(false, database) }
-        currentChecksums[Int(database)].replace(old, with: new)
         isDirty = true
-        rewrittenPages.recordChange(key, in: database)
-        changes?.insert(Change(database: database, key: [UInt8](key)))
+        current.recordChange(key, in: database, from: old, to: new)
     }
 
     func reset(_ database: MDB_dbi, to checksum: TableChecksum) {
-        currentChecksums[Int(database)] = checksum
+        current.checksums[Int(database)] = checksum
         isDirty = true
         changes = nil
     }
 
     /// Takes over the checksums of a ``ReplacementFile``, while no transaction runs.
     func adoptChecksums(of other: ChecksumTracker) {
-        currentChecksums = other.committedChecksums
-        committedChecksums = currentChecksums
-        for table in tables where currentChecksums[Int(table.database)].count > 0 {
+        current.checksums = other.committedChecksums
+        committedChecksums = current.checksums
+        for table in tables where current.checksums[Int(table.database)].count > 0 {
             setKnownEmpty(false, table.database)
         }
         changes = nil
@@ -105,7 +123,7 @@ final class ChecksumTracker: @unchecked Sendable {
     var contentChecksum: UInt64 {
         var total: UInt64 = 0
         for table in tables where !table.isRowChecksumTable {
-            var checksum = currentChecksums[Int(table.database)]
+            var checksum = current.checksums[Int(table.database)]
             if checksum.count > 0 { total &+= row_checksum(table.name, table.name.count, &checksum.sum, 8) }
         }
         return total
@@ -116,10 +134,10 @@ final class ChecksumTracker: @unchecked Sendable {
     /// - Returns: LMDB's status.
     func store(in transaction: OpaquePointer) -> Int32 {
         guard isDirty, isCurrent.load(ordering: .relaxed) else { return MDB_SUCCESS }
-        let checksums = tables.lazy.map { [currentChecksums] in
-            (name: $0.name, checksum: currentChecksums[Int($0.database)])
+        let namedChecksums = tables.lazy.map { [checksums = current.checksums] in
+            (name: $0.name, checksum: checksums[Int($0.database)])
         }
-        let row = StoredChecksums.encode(transactionID: UInt64(mdb_txn_id(transaction)), checksums)
+        let row = StoredChecksums.encode(transactionID: UInt64(mdb_txn_id(transaction)), namedChecksums)
         return StoredChecksums.key.withUnsafeBytes { keyBytes in
             row.withUnsafeBytes { rowBytes in
                 var key = MDB_val(keyBytes)
@@ -132,8 +150,8 @@ final class ChecksumTracker: @unchecked Sendable {
     func endTransaction(isCommitted: Bool) {
         guard isDirty else { return }
         isDirty = false
-        rewrittenPages.removeAll()
-        if isCommitted { committedChecksums = currentChecksums } else { currentChecksums = committedChecksums }
+        current.rewrittenPages.removeAll()
+        if isCommitted { committedChecksums = current.checksums } else { current.checksums = committedChecksums }
         committedChecksum.store(contentChecksum, ordering: .relaxed)
     }
 
