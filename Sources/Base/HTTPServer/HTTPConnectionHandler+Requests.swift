@@ -190,7 +190,7 @@ extension HTTPConnectionHandler {
             } else {
                 response.wipe()
             }
-        case .later, .after, .resumeAfter: deliver(answer, to: keepPlace(slot))
+        case .later, .after, .resumeAfter, .resumeAfterEvent: deliver(answer, to: keepPlace(slot))
         }
     }
 
@@ -202,6 +202,9 @@ extension HTTPConnectionHandler {
             future.hop(to: context.eventLoop).assumeIsolated().whenComplete { self.complete(number, with: $0) }
         case .after(let event, _): waitingResponses.add(answer, of: self, slotNumber: number, until: event)
         case .resumeAfter(let event, _): waitingResponses.add(answer, of: self, slotNumber: number, until: event)
+        case .resumeAfterEvent(let event, let next):
+            let handler = NIOLoopBound(self, eventLoop: event.eventLoop)
+            event.whenComplete { handler.value.deliver(next(), to: number) }
         }
     }
 

@@ -56,6 +56,17 @@ package enum PendingResponse: Sendable {
     case after(EventLoopFuture<Bool>, @Sendable (_ isDone: Bool) -> HTTPResponse)
     /// Like `after`, but the responder resumes when the future completes, and may have to wait again.
     case resumeAfter(EventLoopFuture<Void>, @Sendable (_ failure: (any Error)?) -> PendingResponse)
+    /// Like `resumeAfter`, for an event that only this request waits for.
+    case resumeAfterEvent(any ResponseEvent, @Sendable () -> PendingResponse)
+}
+
+/// An event that one request waits for, such as the outcome of its write. It is cheaper than a future.
+package protocol ResponseEvent: AnyObject, Sendable {
+    /// The request's event loop.
+    var eventLoop: any EventLoop { get }
+
+    /// Runs `completion` on ``eventLoop`` once the event has happened, which may be immediately. Call it only once.
+    func whenComplete(_ completion: @escaping @Sendable () -> Void)
 }
 
 extension Result<Void, any Error> {

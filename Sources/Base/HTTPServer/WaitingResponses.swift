@@ -17,7 +17,7 @@ final class WaitingResponses {
             case .resumeAfter(_, let next):
                 handler.arrivals?.heartbeat()
                 handler.deliver(next(failure), to: slotNumber)
-            case .now, .later: handler.deliver(response, to: slotNumber)
+            case .now, .later, .resumeAfterEvent: handler.deliver(response, to: slotNumber)
             }
         }
     }

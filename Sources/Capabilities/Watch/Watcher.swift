@@ -239,7 +239,7 @@ final class Watcher: @unchecked Sendable {
     private func answer(_ changes: VisibleChanges) throws(APIError) {
         switch try activeWait?.poll.revalidateSession(call.withCurrentTime()) {
         case nil, .now?: end(.success(changes))
-        case .later(let revalidation)?:
+        case let revalidation?:
             revalidation.whenComplete { result in
                 if case .failure(let error) = result {
                     self.deferFailure(APIError(error))

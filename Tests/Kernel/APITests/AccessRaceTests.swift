@@ -227,12 +227,7 @@ struct AccessRaceTests {
                     return try call.value(ofSecret: "s", VersionSelector(), rights)
                 }
             }
-        }.flatMap { reply in
-            switch reply {
-            case .now(let result): eventLoop.makeSucceededFuture(result)
-            case .later(let future): future
-            }
-        }.get()
+        }.get().value
         #expect(throws: APIError.self) { try outcome.get() }
         #expect([runs.load(ordering: .relaxed), discarded.load(ordering: .relaxed)] == [2, 1])
     }

@@ -60,14 +60,14 @@ struct WriteBatcherTests {
             accounts.map { cluster.account($0, at: now, on: eventLoop).propose(.createAccount) }
         }.get()
         for (number, reply) in replies.enumerated() {
-            guard case .later(let answer) = reply else {
+            guard case .afterWrite = reply else {
                 Issue.record("write \(number) is answered before the log has it")
                 continue
             }
             if number.isMultiple(of: 2) {
-                #expect(try await answer.get() == outcome(for: accounts[number]))
+                #expect(try await reply.value == outcome(for: accounts[number]))
             } else {
-                await #expect(throws: StateFailure.log(.overloaded)) { try await answer.get() }
+                await #expect(throws: StateFailure.log(.overloaded)) { try await reply.value }
             }
         }
         #expect(log.sizes.withLock { $0 } == sizes)
@@ -87,12 +87,32 @@ struct WriteBatcherTests {
         let replies = try await service.eventLoop.submit {
             (secrets.propose(.createAccount), secrets.propose(.migrate))
         }.get()
-        guard case (.later(let slow), .later(let refused)) = replies else {
+        let (slow, refused) = replies
+        guard case (.afterWrite, .afterWrite) = replies else {
             Issue.record("a write is answered before the log has it")
             return
         }
-        await #expect(throws: StateFailure.log(.overloaded)) { try await refused.get() }
+        await #expect(throws: StateFailure.log(.overloaded)) { try await refused.value }
         held.withLock { $0 }?()
-        #expect(try await slow.get() == .done)
+        #expect(try await slow.value == .done)
+    }
+
+    @Test("a failed write falls back once, on its event loop, and the later steps get the second outcome")
+    func fallback() async throws {
+        let log = BatchRecordingLog()
+        let service = try TestService { _ in log }
+        let eventLoop = service.eventLoop
+        let accepted = try #require(AccountID("100000000000"))
+        let refused = try #require(AccountID("100000000001"))
+        let view = service.services.state.account(refused, at: service.now, on: eventLoop)
+        let reply = try await eventLoop.submit {
+            view.propose(.createAccount).recover { error in
+                #expect(eventLoop.inEventLoop)
+                #expect(error as? StateFailure == .log(.overloaded))
+                return view.propose(.createAccount, in: accepted)
+            }.map { [$0] }
+        }.get()
+        #expect(try await reply.value == [outcome(for: accepted)])
+        #expect(log.sizes.withLock { $0 } == [1, 1])
     }
 }

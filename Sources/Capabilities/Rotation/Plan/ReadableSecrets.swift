@@ -23,11 +23,7 @@ struct ReadableSecrets {
 
     /// Runs a step of the call on its event loop.
     func perform<Value: Sendable>(_ step: @escaping @Sendable (Call) throws -> Reply<Value>) async throws -> Value {
-        let reply = try await call.eventLoop.submit { [call] in try step(call) }.get()
-        switch reply {
-        case .now(let value): return value
-        case .later(let future): return try await future.get()
-        }
+        try await call.eventLoop.submit { [call] in try step(call) }.get().value
     }
 
     /// - Throws: GetSecretValue's error.

@@ -100,31 +100,38 @@ final class SecretResource: CapabilityResource {
                 call.state.permit?.accountRevisions.append(owner.basis)
             }
         }
-        return try call.withAPIErrors { [call] () throws(StateFailure) -> Reply<SecretQueries.RecordAndAttributes?> in
-            if requirement.isOptimistic {
-                return .now(
-                    try call.state.replicatedState.query { store in try store.secrets.recordAndAttributes(at: address) }
-                )
+        if requirement.isOptimistic {
+            let found = try call.withAPIErrors { () throws(StateFailure) in
+                try call.services.state.query { store in try store.secrets.recordAndAttributes(at: address) }
             }
-            return try call.state.read(address.key) { store in try store.secrets.recordAndAttributes(at: address) }
-        }.map { [call, id] found throws(APIError) in
-            let storedAttributes = found?.attributes
-            var call = call
-            if !requirement.isReadOnly { call.state.permit?.resourceFingerprint = storedAttributes?.fingerprint }
-            // Only the secret's resource policy can restrict its account's root, so without one no permit is needed.
-            if call.principal.isSignedWithRootKey, !requirement.isOptimistic, address.key.account == call.account,
-                storedAttributes?.policy == nil
-            {
-                call.state.permit = nil
-            }
-            let resource = try call.authorizeSecret(about: storedAttributes, record: found?.record, at: address, id: id)
-            {
-                resource throws(APIError) in
-                try requirement.require(of: permissions, on: resource, call)
-            }
-            call.resource = resource
-            return call
+            return .now(try authorize(found, at: address, requirement, permissions, call))
         }
+        return try call.withAPIErrors { () throws(StateFailure) in
+            try call.state.read(address.key) { store in try store.secrets.recordAndAttributes(at: address) }
+        }.map { [call] found throws(APIError) in try self.authorize(found, at: address, requirement, permissions, call)
+        }
+    }
+
+    /// Authorizes the call against what the lookup has found, and binds the call and its permit to that.
+    private func authorize(
+        _ found: SecretQueries.RecordAndAttributes?, at address: SecretAddress, _ requirement: AccessRequirement,
+        _ permissions: CallerPermissions, _ call: Call
+    ) throws(APIError) -> Call {
+        let storedAttributes = found?.attributes
+        var call = call
+        if !requirement.isReadOnly { call.state.permit?.resourceFingerprint = storedAttributes?.fingerprint }
+        // Only the secret's resource policy can restrict its account's root, so without one no permit is needed.
+        if !requirement.isOptimistic, call.principal.isSignedWithRootKey, address.key.account == call.account,
+            storedAttributes?.policy == nil
+        {
+            call.state.permit = nil
+        }
+        let resource = try call.authorizeSecret(about: storedAttributes, record: found?.record, at: address, id: id) {
+            resource throws(APIError) in
+            try requirement.require(of: permissions, on: resource, call)
+        }
+        call.resource = resource
+        return call
     }
 
     /// A secret without attributes is authorized as if it did not exist, so that a denial does not reveal whether it

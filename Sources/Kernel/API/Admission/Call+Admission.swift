@@ -83,10 +83,7 @@ extension Call {
                             || currentPermissions.basis == initialPermissions.basis
                                 && currentPermissions.sourceAccountBasis == initialPermissions.sourceAccountBasis
                     else { throw .accessChanged }
-                    switch try body() {
-                    case .now(let value): promise.succeed(value)
-                    case .later(let future): future.cascade(to: promise)
-                    }
+                    try body().cascade(to: promise)
                 } catch {
                     promise.fail(error)
                 }

@@ -219,6 +219,12 @@ extension Reply {
             switch try body() {
             case .now(let value): return .now(.success(value))
             case .later(let future): return .later(future.map { .success($0) }.recover { .failure(APIError($0)) })
+            case .afterWrite(let write, let resume):
+                return .afterWrite(write) {
+                    result { () throws(APIError) in
+                        do { return try resume() } catch { throw APIError(error) }
+                    }
+                }
             }
         } catch {
             return .now(.failure(error))

@@ -214,20 +214,30 @@ package final class APIResponder: Responder {
         }
     }
 
-    /// Authorizes and runs the call, and continues with ``finish(_:_:on:)``.
+    /// Authorizes and runs the call, and continues with ``finish(_:on:after:)``.
     private func run(_ task: PreparedCall, _ call: Call, _ exchange: Exchange) -> PendingResponse {
-        do throws(APIError) {
+        finish(exchange, on: call.eventLoop) {
             try call.requireClusterNotSuperseded()
-            switch try services.schedule(task, call) {
-            case .now(let body): return finish(.success(body), exchange, on: call.eventLoop)
+            return try services.schedule(task, call)
+        }
+    }
+
+    /// Runs `step`, waits for its reply, and continues with ``finish(_:_:on:)``. A write resumes here with its outcome.
+    private func finish(_ exchange: Exchange, on eventLoop: any EventLoop, after step: () throws -> Reply<ByteBuffer>)
+        -> PendingResponse
+    {
+        do {
+            switch try step() {
+            case .now(let body): return finish(.success(body), exchange, on: eventLoop)
+            case .afterWrite(let write, let resume):
+                return .resumeAfterEvent(write) { [self] in finish(exchange, on: eventLoop, after: resume) }
             case .later(let future):
-                let eventLoop = future.eventLoop
                 let promise = eventLoop.makePromise(of: HTTPResponse.self)
                 future.whenComplete { [self] in promise.succeed(with: finish($0, exchange, on: eventLoop)) }
                 return .later(promise.futureResult)
             }
         } catch {
-            return finish(.failure(error), exchange, on: call.eventLoop)
+            return finish(.failure(error), exchange, on: eventLoop)
         }
     }
 
@@ -366,6 +376,7 @@ extension EventLoopPromise<HTTPResponse> {
         case .later(let future): future.cascade(to: self)
         case .after(let event, let makeResponse): event.whenComplete { succeed(makeResponse((try? $0.get()) ?? false)) }
         case .resumeAfter(let event, let next): event.whenComplete { succeed(with: next($0.failure)) }
+        case .resumeAfterEvent(let event, let next): event.whenComplete { succeed(with: next()) }
         }
     }
 }

@@ -46,7 +46,10 @@ package import State
     /// The state as the caller's account sees it, with the time and the event loop of the call.
     package var state: AccountView {
         get { storage.state }
-        set { uniqueStorage().state = newValue }
+        _modify {
+            let storage = uniqueStorage()
+            yield &storage.state
+        }
     }
 
     /// The call's target resource. Set once the input is parsed.
@@ -99,7 +102,8 @@ private final class CallStorage: @unchecked Sendable {
     let client: DisconnectNotifier
     let sessionToken: String?
     let body: (byteCount: Int, uploadByteCount: Int, hasUploadSlot: Bool)
-    // These properties skip run-time exclusivity checks, since they are only read or replaced as a whole.
+    // These properties skip run-time exclusivity checks, since they change only through the one `Call` that
+    // references the storage, and the compiler checks access to that.
     @exclusivity(unchecked) var principal: Principal
     @exclusivity(unchecked) var state: AccountView
     @exclusivity(unchecked) var resource = Resource.any

@@ -20,13 +20,13 @@ extension AccountView {
         }
         mutation.origin = audit.map(MutationOrigin.init)
         mutation.receivedAt = arrival?.timeoutStart
-        let write = ProposedWrite(mutation: mutation, audit: audit, arrival: arrival, promise: eventLoop.makePromise())
+        let write = ProposedWrite(mutation, audit: audit, arrival: arrival, on: eventLoop)
         if eventLoop.inEventLoop {
             replicatedState.batchers(of: eventLoop).writes.enqueue(write)
         } else {
-            replicatedState.log.propose(mutation, completion: write.complete)
+            replicatedState.log.propose(write.mutation, completion: write.complete)
         }
-        return .later(write.promise.futureResult)
+        return write.reply
     }
 }
 

@@ -1,32 +1,7 @@
-internal import AuditRecords
 internal import NIOCore
 internal import Requests
 internal import State
 internal import Synchronization
-internal import Telemetry
-
-/// A mutation, and the promise for its outcome.
-struct ProposedWrite: Sendable {
-    let mutation: Mutation
-    /// The audit record of the call that made this write.
-    let audit: AuditRecordBuilder?
-    let arrival: RequestArrival?
-    let promise: EventLoopPromise<Outcome>
-
-    @Sendable func complete(_ result: Result<Outcome, ProposalFailure>) {
-        switch result {
-        case .success(let outcome):
-            if case .failed = outcome {
-                audit?.add { $0.add(outcome, of: mutation.command) }
-                return promise.succeed(outcome)
-            }
-            audit?.addChange(loggedRecord: mutation.origin?.loggedRecord) { $0.add(outcome, of: mutation.command) }
-            arrival?.recordSuccessfulWrite()
-            promise.succeed(outcome)
-        case .failure(let failure): promise.fail(StateFailure.log(failure))
-        }
-    }
-}
 
 /// Batches one event loop's writes to the log. Writes that arrive in the same loop iteration are proposed together, and
 /// complete together.

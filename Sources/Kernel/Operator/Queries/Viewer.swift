@@ -113,14 +113,3 @@ package protocol DescribePermissionSource: Component {
     /// - Returns: The action and resource to authorize, or nil for an ARN of another type.
     func permission(toDescribe arn: String, _ call: Call) -> (action: String, resource: Resource)?
 }
-
-extension Reply {
-    var value: Value {
-        get async throws {
-            switch self {
-            case .now(let value): value
-            case .later(let future): try await future.get()
-            }
-        }
-    }
-}
