@@ -54,9 +54,20 @@ extension JSONParser {
         }
     }
 
-    /// How many ASCII characters that stand for themselves begin here.
+    /// How many ASCII characters that stand for themselves begin here. Looks at eight bytes at once.
     private func plainByteCount() -> Int {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        let text = text
         var end = position
+        while text.count - end >= 8 {
+            let word = UInt64(littleEndian: text.loadUnaligned(fromByteOffset: end, as: UInt64.self))
+            // The terms set the high bit of a byte outside ASCII, a control character, a quotation mark and a backslash. A borrow can
+            // mark only bytes after such a byte, so the first mark is exact.
+            let marks = word | (word &- 0x20 * ones) | ((word ^ (0x22 * ones)) &- ones) | ((word ^ (0x5C * ones)) &- ones)
+            let stops = marks & (0x80 * ones)
+            if stops != 0 { return end + stops.trailingZeroBitCount / 8 - position }
+            end += 8
+        }
         while end < text.count, Int8(bitPattern: text[end]) >= 0x20, text[end] != UInt8(ascii: "\""), text[end] != UInt8(ascii: "\\") { end += 1 }
         return end - position
     }

@@ -73,6 +73,10 @@ package struct JSONNumber: Hashable, Sendable {
 extension String {
     /// Whether both strings are the same UTF-8, which is stricter than `==`.
     package func hasSameBytes(as other: String) -> Bool {
-        utf8.count == other.utf8.count && utf8.elementsEqual(other.utf8)
+        guard utf8.count == other.utf8.count else { return false }
+        let bytes = utf8.span
+        let otherBytes = other.utf8.span
+        for index in bytes.indices where bytes[index] != otherBytes[index] { return false }
+        return true
     }
 }

@@ -39,8 +39,7 @@ public struct JSONWriter: ~Copyable {
     ///
     /// - Parameter name: Holds nothing that needs an escape.
     public mutating func name(_ name: StaticString) {
-        comma()
-        append(name.utf8CodeUnitCount + 3) { cursor in
+        appendElement(name.utf8CodeUnitCount + 3) { cursor in
             cursor.append(UInt8(ascii: "\""))
             cursor.append(name)
             cursor.append("\":")
@@ -62,13 +61,11 @@ public struct JSONWriter: ~Copyable {
 
     /// Writes a number as it was read.
     package mutating func number(_ value: JSONNumber) {
-        comma()
-        append(value.text.utf8.count) { $0.append(value.text) }
+        appendElement(value.text.utf8.count) { $0.append(value.text) }
     }
 
     package mutating func integer(_ value: Int64) {
-        comma()
-        append(20) { cursor in
+        appendElement(20) { cursor in
             if value < 0 { cursor.append(UInt8(ascii: "-")) }
             cursor.append(magnitude: value.magnitude)
         }
@@ -76,8 +73,7 @@ public struct JSONWriter: ~Copyable {
 
     /// Writes a time as AWS JSON does: seconds since 1970 with three decimals, `1523477145.729`.
     package mutating func timestamp(millisecondsSince1970 time: Int64) {
-        comma()
-        append(24) { cursor in
+        appendElement(24) { cursor in
             if time < 0 { cursor.append(UInt8(ascii: "-")) }
             cursor.append(magnitude: time.magnitude / 1_000)
             cursor.append(UInt8(ascii: "."))
@@ -86,7 +82,6 @@ public struct JSONWriter: ~Copyable {
     }
 
     package mutating func string(_ value: String) {
-        comma()
         var value = value
         value.withUTF8 { quoted(UnsafeRawBufferPointer($0)) }
     }
@@ -95,7 +90,6 @@ public struct JSONWriter: ~Copyable {
     ///
     /// - Parameter text: UTF-8, as the reader guarantees for what it reads; bytes above ASCII go out as they are.
     package mutating func string(_ text: SecretBytes) {
-        comma()
         text.withUnsafeBytes { quoted($0) }
     }
 
@@ -123,7 +117,10 @@ public struct JSONWriter: ~Copyable {
             output[text.count + 1] = UInt8(ascii: "\"")
             return text.count + 2
         }
-        unescaped?.withUnsafeBytes { quoted($0) }
+        guard let unescaped else { return }
+        // The comma is written already.
+        needsComma = false
+        unescaped.withUnsafeBytes { quoted($0) }
     }
 
     /// Writes secret bytes that `body` puts into the memory lent to it, as base64.
@@ -182,8 +179,7 @@ public struct JSONWriter: ~Copyable {
     // MARK: Bytes
 
     private mutating func open(_ bracket: UInt8) {
-        comma()
-        append(1) { $0.append(bracket) }
+        appendElement(1) { $0.append(bracket) }
         needsComma = false
     }
 
@@ -193,8 +189,7 @@ public struct JSONWriter: ~Copyable {
     }
 
     private mutating func word(_ word: StaticString) {
-        comma()
-        append(word.utf8CodeUnitCount) { $0.append(word) }
+        appendElement(word.utf8CodeUnitCount) { $0.append(word) }
     }
 
     /// Sets the comma before a value or name that follows another, and notes that a value was written.
@@ -204,9 +199,10 @@ public struct JSONWriter: ~Copyable {
     }
 
     private mutating func quoted(_ text: UnsafeRawBufferPointer) {
-        append(JSONEscape.escapedCount(text) + 2) { cursor in
+        let escapedCount = JSONEscape.escapedCount(text)
+        appendElement(escapedCount + 2) { cursor in
             cursor.append(UInt8(ascii: "\""))
-            JSONEscape.append(text, to: &cursor)
+            if escapedCount == text.count { cursor.append(text) } else { JSONEscape.append(text, to: &cursor) }
             cursor.append(UInt8(ascii: "\""))
         }
     }
@@ -218,6 +214,16 @@ public struct JSONWriter: ~Copyable {
             cursor.append(count: count) { output in Base64.encode(bytes, into: output) }
             cursor.append(UInt8(ascii: "\""))
         }
+    }
+
+    /// Writes a value or a name together with its ``comma()``, since each write to the buffer has a fixed cost.
+    private mutating func appendElement(_ byteCountMax: Int, _ body: (inout ByteCursor) -> Void) {
+        let hasComma = needsComma
+        append(hasComma ? byteCountMax + 1 : byteCountMax) { cursor in
+            if hasComma { cursor.append(UInt8(ascii: ",")) }
+            body(&cursor)
+        }
+        needsComma = true
     }
 
     private mutating func append(_ byteCountMax: Int, _ body: (inout ByteCursor) -> Void) {

@@ -16,6 +16,19 @@ import Testing
         try read(Array(text.utf8), secretMembers: secretMembers)
     }
 
+    @Test("every byte is treated alike at every offset of a long string", arguments: 0..<24)
+    func byteAtOffset(_ offset: Int) {
+        let quote = UInt8(ascii: "\"")
+        for byte in UInt8.min...UInt8.max {
+            var content = [UInt8](repeating: UInt8(ascii: "a"), count: 24)
+            content[offset] = byte
+            let isPlain = (0x20..<0x80).contains(byte) && byte != quote && byte != UInt8(ascii: "\\")
+            let expected: String? = isPlain ? String(decoding: content, as: UTF8.self) : nil
+            let value = try? Self.read([quote] + content + [quote])
+            #expect(value?.text == expected, "byte \(byte)")
+        }
+    }
+
     @Test(arguments: [
         ("null", "null"), (" true ", "true"), ("false", "false"), ("\t\r\n 0 \n", "0"), ("-1", "-1"), ("1.50", "1.50"),
         ("-0.1", "-0.1"), ("1e5", "1e5"), ("1E+05", "1E+05"), ("0e0", "0e0"), ("2.5e-3", "2.5e-3"), ("12345678901234567890", "12345678901234567890"),
