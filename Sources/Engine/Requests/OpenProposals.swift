@@ -6,25 +6,14 @@ package import Raft
 /// proposal only once, so the first copy to be applied counts (`spec/raft.md` C11). An answered client is removed,
 /// so each is answered once.
 package struct OpenProposals<Client> {
-    @usableFromInline
-    struct Proposal {
-        @usableFromInline let command: Command
-        @usableFromInline let client: Client
-        /// Whether some attempt may be in the log, or may still get there.
-        @usableFromInline var mayBeInLog = false
-
-        @usableFromInline
-        init(command: Command, client: Client) {
-            self.command = command
-            self.client = client
-        }
-    }
-
-    @usableFromInline var proposals: [ProposalID: Proposal] = [:]
-    @usableFromInline var byteCount = 0
-    @usableFromInline let countMax: Int
-    @usableFromInline let byteCountMax: Int
-    @usableFromInline let faultInjector: RequestFaultInjector
+    private var proposals: [ProposalID: OpenProposal] = [:]
+    /// Has the same keys as ``proposals``. The clients are kept apart because generic code is not specialized for other
+    /// modules, which makes each use of this dictionary several times as expensive.
+    private var clients: [ProposalID: Client] = [:]
+    private var byteCount = 0
+    private let countMax: Int
+    private let byteCountMax: Int
+    private let faultInjector: RequestFaultInjector
 
     /// - Parameter countMax: The maximum number of open proposals.
     /// - Parameter byteCountMax: Their maximum total size. A single proposal is accepted even if it is larger.
@@ -37,17 +26,16 @@ package struct OpenProposals<Client> {
     package var count: Int { proposals.count }
 
     /// - Returns: False, without adding the proposal, if a limit would be exceeded.
-    @inlinable
     package mutating func open(_ id: ProposalID, _ command: Command, for client: Client) -> Bool {
         let length = command.payload.count
         guard proposals.count < countMax, byteCount + length <= byteCountMax || proposals.isEmpty else { return false }
-        proposals[id] = Proposal(command: command, client: client)
+        proposals[id] = OpenProposal(command: command)
+        clients[id] = client
         byteCount += length
         return true
     }
 
     /// The command of a proposal that is still open.
-    @inlinable
     package func command(of id: ProposalID) -> Command? { proposals[id]?.command }
 
     package func contains(where predicate: (Command) -> Bool) -> Bool {
@@ -55,38 +43,31 @@ package struct OpenProposals<Client> {
     }
 
     /// Marks the proposal, so that its client is never told that it was not applied.
-    @inlinable
     package mutating func markMayBeInLog(_ id: ProposalID) {
-        // Changing the element in place would allocate a dozen times, since this code is not specialized.
-        guard var proposal = proposals[id] else { return }
-        proposal.mayBeInLog = true
-        proposals[id] = proposal
+        proposals[id]?.mayBeInLog = true
     }
 
     /// Removes a proposal that was applied.
     ///
     /// - Returns: The client to notify of the outcome; nil if the proposal is from another node or was already
     ///   answered.
-    @inlinable
     package mutating func removeApplied(_ id: ProposalID) -> Client? {
-        if faultInjector.isPlanted(.answeredTwice) { return proposals[id]?.client }
-        return take(id)?.client
+        if faultInjector.isPlanted(.answeredTwice) { return clients[id] }
+        return take(id) == nil ? nil : clients.removeValue(forKey: id)
     }
 
     /// Gives up on a proposal.
     ///
     /// - Parameter refusal: The failure to report if it is certain that no attempt is in the log.
     /// - Parameter isInFlight: Whether the latest attempt has no result yet. That result will not be awaited.
-    @inlinable
     package mutating func giveUp(_ id: ProposalID, _ refusal: ProposalFailure, isInFlight: Bool) -> (
         client: Client, failure: ProposalFailure
     )? {
-        guard let proposal = take(id) else { return nil }
-        return (proposal.client, proposal.mayBeInLog || isInFlight ? .outcomeUnknown : refusal)
+        guard let proposal = take(id), let client = clients.removeValue(forKey: id) else { return nil }
+        return (client, proposal.mayBeInLog || isInFlight ? .outcomeUnknown : refusal)
     }
 
     /// Gives up on all proposals, in no particular order.
-    @inlinable
     package mutating func giveUpAll(_ refusal: ProposalFailure, inFlight: Set<ProposalID>) -> [(
         client: Client, failure: ProposalFailure
     )] {
@@ -94,11 +75,17 @@ package struct OpenProposals<Client> {
         proposals.keys.compactMap { giveUp($0, refusal, isInFlight: inFlight.contains($0)) }
     }
 
-    @inlinable
-    mutating func take(_ id: ProposalID) -> Proposal? {
+    /// Removes a proposal. The caller removes its client.
+    private mutating func take(_ id: ProposalID) -> OpenProposal? {
         // A fast path for followers, which apply every entry but usually have no open proposals.
         guard !proposals.isEmpty, let proposal = proposals.removeValue(forKey: id) else { return nil }
         byteCount -= proposal.command.payload.count
         return proposal
     }
+}
+
+private struct OpenProposal {
+    let command: Command
+    /// Whether some attempt may be in the log, or may still get there.
+    var mayBeInLog = false
 }

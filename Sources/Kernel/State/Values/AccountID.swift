@@ -13,9 +13,11 @@ package struct AccountID: Hashable, Comparable, Sendable, CustomStringConvertibl
 
     /// - Parameter text: Exactly twelve ASCII digits; nil for anything else.
     package init?(_ text: String) {
-        guard text.utf8.count == Self.digitCount else { return nil }
+        let digits = text.utf8.span
+        guard digits.count == Self.digitCount else { return nil }
         var number: UInt64 = 0
-        for byte in text.utf8 {
+        for index in digits.indices {
+            let byte = digits[index]
             guard (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte) else { return nil }
             number = number * 10 + UInt64(byte - UInt8(ascii: "0"))
         }

@@ -23,13 +23,18 @@ package struct ResourceName: Hashable, Sendable {
             if bytes[position] == UInt8(ascii: ":") { accountStart = position + 1 }
             if PolicyASCII.lowerCased(bytes[position]) != bytes[position] { hasCapitals = true }
         }
-        let head = arn.utf8.prefix(headByteCount)
         text =
             hasCapitals
-            ? String(decoding: head.map(PolicyASCII.lowerCased) + arn.utf8.dropFirst(headByteCount), as: UTF8.self)
+            ? String(
+                decoding: arn.utf8.prefix(headByteCount).map(PolicyASCII.lowerCased)
+                    + arn.utf8.dropFirst(headByteCount), as: UTF8.self)
             : arn
         self.headByteCount = headByteCount
-        account = owner ?? String(decoding: head.dropFirst(accountStart).dropLast(), as: UTF8.self)
+        account =
+            owner
+            ?? bytes.extracting(accountStart..<headByteCount - 1).withUnsafeBufferPointer {
+                String(decoding: $0, as: UTF8.self)
+            }
     }
 
     /// Creates a resource with two names, with and without the suffix. A `Resource` or `NotResource` entry matches if
