@@ -84,7 +84,7 @@ def test_pasted_file_becomes_rows_and_errors_name_their_lines(console, sm, name)
     paste("Key of row 5", f"A=1\n{value}\n\nA=2")
     console.press("Store secret")
     console.assert_text(
-        "The .env file cannot be read. Line 2 is not NAME=VALUE", "Line 4 gives the variable of line 1 another value"
+        "The .env file cannot be read.", "Line 2 is not NAME=VALUE", "Line 4 gives the variable of line 1 another value"
     )
     console.assert_no_text(value)
     console.enter("Paste a .env file", "USER=<b>\n__proto__=$USER")

@@ -315,6 +315,12 @@ static const ConsoleFile files[] = {
     {"environments/history-replay.js", (Text){
         #embed "pages/environments/history-replay.js" suffix(, 0)
     }},
+    {"environments/history-rows.js", (Text){
+        #embed "pages/environments/history-rows.js" suffix(, 0)
+    }},
+    {"environments/history-sources.js", (Text){
+        #embed "pages/environments/history-sources.js" suffix(, 0)
+    }},
     {"environments/history.js", (Text){
         #embed "pages/environments/history.js" suffix(, 0)
     }},
@@ -336,8 +342,14 @@ static const ConsoleFile files[] = {
     {"environments/reading.js", (Text){
         #embed "pages/environments/reading.js" suffix(, 0)
     }},
+    {"environments/review-notes.js", (Text){
+        #embed "pages/environments/review-notes.js" suffix(, 0)
+    }},
     {"environments/review.js", (Text){
         #embed "pages/environments/review.js" suffix(, 0)
+    }},
+    {"environments/settings.js", (Text){
+        #embed "pages/environments/settings.js" suffix(, 0)
     }},
     {"environments/stages.js", (Text){
         #embed "pages/environments/stages.js" suffix(, 0)
@@ -503,6 +515,9 @@ static const ConsoleFile files[] = {
     }},
     {"secrets/dotenv-editor.js", (Text){
         #embed "pages/secrets/dotenv-editor.js" suffix(, 0)
+    }},
+    {"secrets/dotenv-references.js", (Text){
+        #embed "pages/secrets/dotenv-references.js" suffix(, 0)
     }},
     {"secrets/dotenv.js", (Text){
         #embed "pages/secrets/dotenv.js" suffix(, 0)

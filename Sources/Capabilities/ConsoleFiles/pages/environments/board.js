@@ -20,6 +20,7 @@ import { commonPattern, newEnvironment } from "./new-environment.js";
 import { hiddenColumnsNote, nextSteps } from "./next-steps.js";
 import { compareControl, unreadSlots } from "./reading.js";
 import { review } from "./review.js";
+import { reviewNotes } from "./review-notes.js";
 import { WHOLE } from "./values.js";
 
 const PAGE_SIZE = 100;
@@ -77,7 +78,9 @@ export async function boardPage(askedFolders, fresh) {
   // On a phone the filters and the views are folded away, and this line sums them up.
   const tally = h("p.tally");
   const controls = h(".environment-controls", tally, optionsToggle("Filters", false), h(".environment-search", { role: "search" }, fields));
-  const legend = h("small", "Cells of a row with the same letter have equal values. A shared credential is the same in production and elsewhere. Arrow keys move through the table.");
+  const letterNote = h("span", "Cells of a row with the same letter have equal values. A shared credential is the same in production and elsewhere. ");
+  const legend = h("small", letterNote, "Arrow keys move through the table.");
+  const notes = h(".stack.review-notes");
   const content = h(".stack", progress, topPager, grid.element, h(".row.spread", legend, bottomPager), hiddenColumns);
   const card = h(".card.stack.environments", steps, h(".environment-tools", controls, views, reading), failure, stagedBar, content);
   const editors = h(".row", { hidden: true }, button("Import .env", () => importDotenv(board)), button("Add variable", () => addVariable(board), { tone: "primary" }));
@@ -134,12 +137,15 @@ export async function boardPage(askedFolders, fresh) {
   }
 
   function drawChooser() {
-    const options = new Map(applications.map(({ folders, name }) => [folders.join(" "), name]));
+    const pattern = commonPattern(board.folders);
+    const current = applications.find(({ environments }) => environments[0].pattern === pattern);
+    // An environment that is not saved yet belongs to the application too.
+    const isWhole = current?.folders.every((folder) => board.folders.includes(folder));
+    const options = new Map(applications.map((each) => [(each === current && isWhole ? board : each).folders.join(" "), each.name]));
     if (board.folders.length && !options.has(board.folders.join(" "))) options.set(board.folders.join(" "), setTitle(board.folders));
     fill(chooser, [...options].map(([value, title]) => h("option", { value }, title)));
     chooser.value = board.folders.join(" ");
-    const pattern = commonPattern(board.folders);
-    fill(hiddenColumns, hiddenColumnsNote(board, applications.find(({ environments }) => environments[0].pattern === pattern)?.environments ?? []));
+    fill(hiddenColumns, hiddenColumnsNote(board, current?.environments ?? []));
   }
 
   /** Lists the folders and shows them. Staged changes stay, even in folders that are not shown. */
@@ -187,6 +193,8 @@ export async function boardPage(askedFolders, fresh) {
     grid.show(page, rows, text, emptyNotice(totals, text));
     grid.element.ariaBusy = null;
     legend.hidden = !rows.length || board.folders.length === 1;
+    letterNote.hidden = !grid.element.querySelector(".letter");
+    if (notes.isConnected) fill(notes, reviewNotes(board));
     drawSteps();
     drawViews(totals);
     drawReading();
@@ -244,8 +252,13 @@ export async function boardPage(askedFolders, fresh) {
     stagedBar.hidden = !changes.size;
     card.toggleAttribute("data-unsaved", changes.size > 0 || Boolean(openEditor?.open));
     const summary = h("div", h("strong", `${count(edits, "change")} staged`), failed > 0 && h("small", `${count(failed, "secret")} could not be saved.`));
-    const reviewer = button("Review and save", () => review(changes, afterReview), { tone: "primary" });
+    const reviewer = button("Review and save", openReview, { tone: "primary" });
     fill(stagedBar, summary, h(".row", button("Discard", askToDiscard, { of: "all changes" }), reviewer));
+  }
+
+  function openReview() {
+    fill(notes, reviewNotes(board));
+    return review(changes, afterReview, notes);
   }
 
   function askToDiscard() {

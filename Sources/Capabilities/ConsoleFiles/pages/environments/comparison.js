@@ -159,6 +159,8 @@ function newCell(slot, key, change) {
   else if (!summary) cell.state = "unread";
   else cell.state = (cell.digest = summary.digests.get(key)) ? "known" : summary.isObject ? "missing" : "plain";
   cell.isCredential = summary?.credentials.has(key);
+  cell.isSpecific = summary?.specific.has(key);
+  cell.isStructured = summary?.structured.has(key);
   return cell;
 }
 

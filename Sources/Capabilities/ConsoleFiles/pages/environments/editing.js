@@ -128,10 +128,10 @@ export function importDotenv(board) {
   const folder = select(Object.fromEntries(writableColumns(board).map((column) => [column, board.folders[column]])));
   const added = board.folders.indexOf(board.added?.folder);
   if (board.columns[added]?.isWritable) folder.value = added;
-  const editor = dotenvEditor("", "Variables that the file lacks stay as they are.");
   const name = input({ maxlength: 512 });
   const nameField = field("Name of the JSON secret", name, "Inside the folder. Leave it empty for the secret that is named like the folder, such as dev/shop.");
   const layout = layoutChooser(false, (isSeparate) => (nameField.hidden = isSeparate));
+  const editor = dotenvEditor("", "Variables that the file lacks stay as they are.", layout.showVariables);
   const suggestLayout = () => layout.choose(!usesOwnSecret(board, folder.value));
   suggestLayout();
   // Another folder gets its own suggestion only until the user has chosen a layout.

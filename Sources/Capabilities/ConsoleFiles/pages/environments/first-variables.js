@@ -17,8 +17,8 @@ const [FROM_FILE, FROM_VARIABLE] = ["A .env file", "One variable"];
 
 /** Returns the fields for the first variables as `element`, and `read`, which returns them and their origin. */
 export function variablesEditor() {
-  const file = dotenvEditor("", "You can also drop the file here.");
   const layout = layoutChooser(true, () => {});
+  const file = dotenvEditor("", "You can also drop the file here.", layout.showVariables);
   const name = /** @type {HTMLInputElement} */ (input({ maxlength: 255, placeholder: "DATABASE_URL" }));
   const value = /** @type {HTMLTextAreaElement} */ (textarea({ rows: 1, onkeydown: submitByEnter }));
   const generate = generator().button((/** @type {string} */ text) => typeInto(value, text), "a value");

@@ -12,12 +12,16 @@ import { stage } from "./changes.js";
 import { buildRows, hasValue } from "./comparison.js";
 import { fillMissing, mayBeCredential, sharingNotice } from "./copying.js";
 import { beginChange, stagingDialog } from "./editing.js";
+import { namesOf } from "./review-notes.js";
+import { nameOf, settingsChooser } from "./settings.js";
 import { isProduction, leavesProduction, mayEnterProduction } from "./stages.js";
 import { WHOLE } from "./values.js";
 
 /**
  * @typedef {{ name: string, state: string, exists: boolean, isChecked?: boolean, deniedRight?: string, whyReadOnly?: string }} Slot
- * @typedef {{ entry: { name: string }, key: string, cells: { state: string, slot: Slot }[], members?: Row[] }} Row
+ * @typedef {"isStaged" | "isShared" | "isSpecific" | "isStructured"} Flag
+ * @typedef {{ state: string, slot: Slot } & Partial<Record<Flag, boolean>>} Cell
+ * @typedef {{ entry: { name: string }, key: string, cells: Cell[], members?: Row[] }} Row
  * @typedef {object} Board
  * @property {string[]} folders
  * @property {string[]} labels
@@ -27,19 +31,22 @@ import { WHOLE } from "./values.js";
  * @property {(entries: object[]) => Promise<void>} compare
  */
 
-const SETTINGS_NAMED = 5;
-
-/** @param {Row} row */
-const nameOf = ({ entry, key }) => (key === WHOLE ? entry.name : `${entry.name}#${key}`);
+/**
+ * Whether a row, or one of its members, should not be copied to production unasked.
+ * @param {Row} row
+ * @param {number} from
+ */
+const needsOwnValue = (row, from) =>
+  mayBeCredential(row, from) || [row, ...(row.members ?? [])].some(({ cells }) => cells[from].isSpecific);
 
 /**
- * Splits a JSON secret with a credential into its members, so that its settings can still be copied.
+ * Splits a JSON secret into its members if one needs its own value, so that the others can still be copied.
  * @param {Row} row
  * @param {number} from
  */
 function variablesOf(row, from) {
   const members = (row.members ?? []).filter(({ cells }) => hasValue(cells[from]));
-  return members.length && mayBeCredential(row, from) ? members : [row];
+  return members.length && needsOwnValue(row, from) ? members : [row];
 }
 
 /**
@@ -57,7 +64,7 @@ async function comparedRow(board, { entry }, from) {
 }
 
 /**
- * Opens the dialog that asks for a new value for each credential, and copies the settings.
+ * Opens the dialog that asks for a new value for each credential, and offers to copy the settings.
  * @param {Board} board
  * @param {Row[]} gaps
  * @param {number} from
@@ -65,30 +72,36 @@ async function comparedRow(board, { entry }, from) {
  */
 function askForValues(board, gaps, from, to) {
   const target = board.folders[to];
-  /** @type {Row[]} */
-  const settings = [];
+  const settings = settingsChooser(board, from);
   /** @type {{ row: Row, area: HTMLTextAreaElement }[]} */
   let credentials = [];
   const passwords = generator();
   const warning = h("div", { role: "alert" });
-  const settingsLabel = h("span");
-  const copiesSettings = /** @type {HTMLInputElement} */ (checkbox({ checked: true }));
+  const missing = h("p.quiet.stay-missing");
   const copiesRest = /** @type {HTMLInputElement} */ (checkbox({}));
-  const settingsChoice = checkField(settingsLabel, copiesSettings);
+  const restChoice = checkField(`Copy from ${board.labels[from]} where I enter no value`, copiesRest);
   copiesRest.onchange = () => fill(warning, copiesRest.checked && sharingNotice(board.folders[from], [target]));
 
+  const blankRows = () => credentials.filter(({ area }) => !area.value).map(({ row }) => row);
+
+  function draw() {
+    const rows = [...(copiesRest.checked ? [] : blankRows()), ...settings.leftOut()];
+    fill(missing, rows.length > 0 && `Still missing after this: ${namesOf(rows)}.`);
+    restChoice.hidden = about.hidden = !credentials.length;
+    passwords.element.hidden = credentials.every(({ row }) => row.cells[from].isStructured);
+  }
+
   /**
-   * Adds the variables of `rows` to the settings or the credentials, and returns the fields of the credentials.
+   * Adds the variables of `rows` to the settings or the credentials. Returns the `lines` of the credentials, and the
+   * `boxes` of the settings.
    * @param {Row[]} rows
-   * @returns {HTMLElement[]}
    */
   function addVariables(rows) {
     const variables = rows.flatMap((row) => variablesOf(row, from));
-    settings.push(...variables.filter((row) => !mayBeCredential(row, from)));
-    const names = settings.slice(0, SETTINGS_NAMED).map(nameOf).join(", ") + (settings[SETTINGS_NAMED] ? ", …" : "");
-    fill(settingsLabel, `Copy ${count(settings.length, "setting")} from ${board.labels[from]}`, h("small", names));
-    settingsChoice.hidden = !settings.length;
-    return variables.filter((row) => mayBeCredential(row, from)).map(addCredential);
+    const boxes = settings.add(variables.filter((row) => !mayBeCredential(row, from)));
+    const lines = variables.filter((row) => mayBeCredential(row, from)).map(addCredential);
+    draw();
+    return { lines, boxes };
   }
 
   /** @param {Row} row */
@@ -101,9 +114,9 @@ function askForValues(board, gaps, from, to) {
       // Comparing replaces the field, so a field with input stays.
       if (area.value) return comparer.remove();
       credentials = credentials.filter((each) => each.row !== row);
-      const lines = addVariables([compared]);
+      const { lines, boxes } = addVariables([compared]);
       line.replaceWith(...lines);
-      (lines[0]?.querySelector("button") ?? copiesSettings).focus();
+      (lines[0]?.querySelector("button") ?? lines[0]?.querySelector("textarea") ?? boxes[0]).focus();
     }
 
     const options = { tone: "", of: nameOf(row) };
@@ -114,21 +127,27 @@ function askForValues(board, gaps, from, to) {
     const line = h(
       ".new-value",
       field(breakable(nameOf(row)), area, undefined),
-      isUnread ? comparer : generate,
+      isUnread ? comparer : !row.cells[from].isStructured && generate,
       whiteSpaceWarning(area, nameOf(row)),
     );
     return line;
   }
 
   async function submit() {
-    const typed = credentials.filter(({ area }) => area.value);
-    const rest = credentials.filter(({ area }) => !area.value).map(({ row }) => row);
-    const copied = [...(copiesSettings.checked ? settings : []), ...(copiesRest.checked ? rest : [])];
-    if (!typed.length && !copied.length) throw new Error("Nothing is filled. Enter or generate a value.");
+    const chosen = settings.chosen();
+    const typed = [
+      ...credentials.filter(({ area }) => area.value).map(({ row, area }) => ({ row, part: { text: area.value } })),
+      ...chosen.filter(({ part }) => part),
+    ];
+    const copied = [
+      ...chosen.filter(({ part }) => !part).map(({ row }) => row),
+      ...(copiesRest.checked ? blankRows() : []),
+    ];
+    if (!typed.length && !copied.length) throw new Error("Nothing is filled. Enter a value, or tick a setting.");
     try {
-      for (const { row, area } of typed) {
+      for (const { row, part } of typed) {
         const change = await beginChange(board, row.cells[to].slot);
-        await stage(board.changes, change, new Map([[row.key, { text: area.value }]]), undefined);
+        await stage(board.changes, change, new Map([[row.key, part]]), undefined);
       }
     } catch (error) {
       // The earlier values are staged, so the page must show them.
@@ -138,17 +157,16 @@ function askForValues(board, gaps, from, to) {
     return () => fillMissing(board, copied, from, to);
   }
 
-  const fields = addVariables(gaps);
-  const isUnread = credentials.some(({ row }) => row.cells[from].state === "unread");
+  const isUnread = gaps.some((row) => row.cells[from].state === "unread");
   const about = quiet(
     !isProduction(target) && "The console cannot tell whether one of these folders is production. ",
     "Production needs credentials of its own. Enter or generate a new value for each.",
     isUnread && " A value counts as a credential until you compare it, which counts as reading.",
   );
-  const restChoice = checkField(`Copy from ${board.labels[from]} where I enter no value`, copiesRest);
-  const choices = h(".stack.copy-targets", settingsChoice, restChoice);
+  const { lines } = addVariables(gaps);
+  const content = [about, lines, passwords.element, restChoice, warning, settings.element, missing];
   const title = `Fill ${count(gaps.length, "gap")} in ${target}`;
-  stagingDialog(board, title, [about, fields, passwords.element, choices, warning], submit);
+  stagingDialog(board, title, h(".stack.fill-gaps", { oninput: draw }, content), submit);
 }
 
 /**
@@ -186,7 +204,8 @@ export function fillButton(board, to, rows) {
   });
   if (!gaps.length) return undefined;
   const label = `Fill ${count(gaps.length, "gap")}`;
-  const needsValues = mayEnterProduction(source, target) && gaps.some((row) => mayBeCredential(row, from));
+  const needsValues =
+    mayEnterProduction(source, target) && (isProduction(target) || gaps.some((row) => needsOwnValue(row, from)));
   const options = { tone: "plain", of: `${needsValues ? "in" : "into"} ${target}` };
   if (needsValues) return button(`${label}…`, () => askForValues(board, gaps, from, to), options);
   return button(`${label} from ${board.labels[from]}`, () => fillMissing(board, gaps, from, to), options);

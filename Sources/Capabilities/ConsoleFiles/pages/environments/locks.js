@@ -1,4 +1,4 @@
-// Says in a column's head that the caller cannot read its values, and offers to request them.
+// Says in a column's head that the caller cannot read or change its values, and offers to request them.
 
 import { requestName } from "../requests/names.js";
 import { matchesPattern } from "../requests/patterns.js";
@@ -7,12 +7,13 @@ import { h } from "../ui/dom.js";
 import { icon, iconButton } from "../ui/icons.js";
 import { link } from "../ui/layout.js";
 import { hasValue } from "./comparison.js";
+import { WHOM_TO_ASK } from "./creation-rights.js";
 import { WHOLE } from "./values.js";
 
 /**
  * @typedef {{ state: string, key: string, slot: { name: string, isChecked?: boolean } }} Cell
  * @typedef {{ RequestId: string, Pattern?: string }} Request
- * @typedef {{ folders: string[], patterns: string[], requests: Request[] }} Board
+ * @typedef {{ folders: string[], patterns: string[], requests: Request[], columns: { isWritable: boolean }[] }} Board
  */
 
 /** @param {Cell} cell */
@@ -47,7 +48,7 @@ function patternFor({ patterns }, folder, names) {
 }
 
 /**
- * Renders the notice for a column's head, or returns undefined if none of its cells is locked.
+ * Renders the notice for a column's head, or returns undefined if the caller can read and change its cells.
  * @param {Board} board
  * @param {number} column
  * @param {{ cells: Cell[] }[]} rows
@@ -55,8 +56,9 @@ function patternFor({ patterns }, folder, names) {
 export function lockNotice(board, column, rows) {
   const cells = rows.map((row) => row.cells[column]);
   const names = [...new Set(cells.filter(isLocked).map((cell) => cell.slot.name))];
-  if (!names.length) return undefined;
   const folder = board.folders[column];
+  const title = `${WHOM_TO_ASK} ${folder}*.`;
+  if (!names.length) return board.columns[column].isWritable ? undefined : h("small.read-only", { title }, "Read-only");
   const waiting = board.requests.filter((request) => names.some((name) => covers(request, name)));
   const requestable = names.filter((name) => isRequestable(board, name));
   const request = () => requestName(requestable.length > 1 ? patternFor(board, folder, requestable) : requestable[0]);

@@ -57,7 +57,7 @@ export async function newEnvironment(board, known, show) {
   );
 
   const name = /** @type {HTMLInputElement} */ (input({ maxlength: pattern ? 64 : 511, oninput: drawFolder }));
-  const preview = h("span");
+  const [preview, refusal] = [h("span"), h("span")];
   const isFull = board.folders.length >= FOLDERS_MAX;
   const toHide = /** @type {HTMLSelectElement} */ (
     select(Object.fromEntries(board.folders.map((folder, column) => [folder, board.labels[column]])))
@@ -65,6 +65,9 @@ export async function newEnvironment(board, known, show) {
 
   function drawFolder() {
     const folder = folderOf(pattern ?? "", name.value.trim() || "NAME");
+    const typed = stageOf(name.value.trim());
+    const spelled = refused.map((label) => (typed?.rank === rankOf(label) && typed.isSegment ? typed.label : label));
+    fill(refusal, `You may not create ${spelled.join(" or ")}. `);
     fill(
       preview,
       isOneSecret
@@ -95,11 +98,7 @@ export async function newEnvironment(board, known, show) {
     offered.length > 0 &&
       h(".row", { role: "group", "aria-label": "Usual names" }, h("small", "Usual names:"), offered.map(suggestion)),
     refused.length > 0 &&
-      quiet(
-        `You may not create ${refused.join(" or ")}. `,
-        grants.length > 0 && `${grantsText(grants)} `,
-        `${WHOM_TO_ASK} any other folder.`,
-      ),
+      quiet(refusal, grants.length > 0 && `${grantsText(grants)} `, `${WHOM_TO_ASK} any other folder.`),
     isFull &&
       field(
         "Column to hide",

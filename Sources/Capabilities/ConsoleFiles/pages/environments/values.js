@@ -5,7 +5,7 @@ import { session } from "../api/session.js";
 import { merged } from "../secrets/dotenv-editor.js";
 import { canonical, toPairs, withPairs } from "../secrets/members.js";
 import { fetchValue } from "../secrets/value.js";
-import { isCredential } from "./credentials.js";
+import { isCredential, isSpecific, isStructured } from "./credentials.js";
 
 /** No member has this key, since `toPairs` rejects an empty one. */
 export const WHOLE = "";
@@ -49,16 +49,17 @@ export const isSamePart = (one, other) => identity(one).every((each, index) => e
 const isLogin = (members) => Boolean(members?.has("password")) && (members.has("engine") || (members.has("username") && members.has("host")));
 
 /**
- * Returns `digests`, a map from WHOLE and each member's key to a digest, and `credentials`, the keys whose parts look
- * like credentials. JSON of equal meaning has equal digests.
+ * Returns `digests`, a map from WHOLE and each member's key to a digest, and the sets of keys whose parts look like
+ * `credentials`, `specific` to an environment, or `structured`. JSON of equal meaning has equal digests.
  */
 export async function summarize(value, name) {
   const members = membersOf(value);
   const meaning = (part, mayBeJSON) => identity(mayBeJSON ? { ...part, text: canonical(part.text) } : part);
   const digests = await Promise.all([...(members ?? [])].map(async ([key, part]) => [key, await digest(...meaning(part, part.isJSON))]));
   const whole = meaning(value, !value.isBinary);
-  const credentials = new Set([...(members ?? [[WHOLE, value]])].filter(([key, part]) => isCredential(key || name, part)).map(([key]) => key));
-  return { version: value.version, isObject: Boolean(members), isLogin: isLogin(members), credentials, digests: new Map([[WHOLE, await digest(...whole)], ...digests]) };
+  const keysWhere = (test) => new Set([...(members ?? [[WHOLE, value]])].filter(([key, part]) => test(key || name, part)).map(([key]) => key));
+  const [credentials, specific, structured] = [isCredential, isSpecific, isStructured].map(keysWhere);
+  return { version: value.version, isObject: Boolean(members), isLogin: isLogin(members), credentials, specific, structured, digests: new Map([[WHOLE, await digest(...whole)], ...digests]) };
 }
 
 export async function readValue(secret) {

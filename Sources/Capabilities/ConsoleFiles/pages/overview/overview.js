@@ -57,6 +57,7 @@ const incompleteNote = () => h("small", "Applications may be missing, because th
 
 /** Renders the applications or, without any, the best other way to the caller's secrets. */
 function applicationsPart(found, listed, own) {
+  if (own.writable?.length) return [foldersCard(own), found.applications.length > 0 && applicationsSection(found)];
   if (found.applications.length) return applicationsSection(found);
   if (!listed) return foldersCard(own);
   if (found.error) return card("Applications", [], problem(found.error));

@@ -4,6 +4,7 @@
 import { now } from "../api/node.js";
 import { conclave } from "../api/services.js";
 import { accountOf, session } from "../api/session.js";
+import { grantsText, writablePatterns } from "../environments/creation-rights.js";
 import { isLoginRefused } from "../secrets/badges.js";
 import { h } from "../ui/dom.js";
 import { card, count, link, quiet } from "../ui/layout.js";
@@ -13,7 +14,10 @@ const [PAGE_SIZE, PAGES_MAX] = [100, 2];
 const FOLDERS_SHOWN = 8;
 const NOTICE_SECONDS = 30 * 86_400;
 
-/** Returns the first `secrets` in name order and whether there are `more`, or an `error`. */
+/**
+ * Returns the first `secrets` in name order and whether there are `more`, or an `error`. Without secrets, `writable` has
+ * the patterns in which a person may create some.
+ */
 export async function ownSecrets() {
   const secrets = [];
   let NextToken;
@@ -23,7 +27,7 @@ export async function ownSecrets() {
       secrets.push(...page.SecretList);
       NextToken = page.NextToken;
     }
-    return { secrets, more: Boolean(NextToken) };
+    return { secrets, more: Boolean(NextToken), writable: secrets.length ? [] : await writablePatterns() };
   } catch (error) {
     return { secrets: [], error };
   }
@@ -46,19 +50,24 @@ function findingsOf(secret) {
 }
 
 /**
- * Builds a status, shaped like the result of `loadStatus`, from the caller's own secrets. Without secrets, returns
- * `refused`, the denied result of `loadStatus`.
+ * Builds a status, shaped like the result of `loadStatus`, from the caller's own secrets. Without secrets or a grant to
+ * create some, returns `refused`, the denied result of `loadStatus`.
  */
-export function statusOf({ secrets, more }, refused) {
+export function statusOf({ secrets, more, writable }, refused) {
+  if (writable?.length) return { findings: [], notice: "This will cover rotation and expiry of your secrets." };
   if (!secrets.length) return refused;
   const checked = more ? `your first ${count(secrets.length, "secret")} by name` : `your ${count(secrets.length, "secret")}`;
   const notice = `This covers rotation and expiry of ${checked}.`;
   return { findings: secrets.flatMap(findingsOf), notice };
 }
 
-export function foldersCard({ secrets, more, error }) {
+export function foldersCard({ secrets, more, writable, error }) {
   if (error) return card("Your secrets", [], problem(error));
   const grants = session.isPerson && h("p", link("Your teams and grants, and what you can request", "requests"));
+  if (writable?.length) {
+    const start = h("p", link("Create your application", "environments", "new"), " from a .env file or one variable.");
+    return card("No secrets yet", [], start, quiet(grantsText(writable)), grants);
+  }
   if (!secrets.length) return card("Your secrets", [], quiet("You can see no secret yet. Ask an administrator for access to a folder."), grants);
   const folders = [...Map.groupBy(secrets, ({ Name }) => Name.slice(0, Name.lastIndexOf("/") + 1))];
   const row = ([folder, found]) =>

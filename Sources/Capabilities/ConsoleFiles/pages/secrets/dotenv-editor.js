@@ -10,6 +10,8 @@ import { isSameValue, parsed, toPairs, withPairs } from "./members.js";
 
 const PADDED_NAMED = 5;
 
+const emptyNames = (variables) => [...variables.keys()].filter((name) => !variables.get(name));
+
 /**
  * Merges variables into pairs. A non-string member, such as a number, keeps its JSON type if the new value parses as
  * that type.
@@ -25,20 +27,36 @@ export function merged(pairs, variables) {
 
 /**
  * Creates the editor. Variables are merged into the JSON members of `text`; if `text` is not a JSON object, it is
- * treated as the .env file. `hint` replaces the text below the field.
+ * treated as the .env file. `hint` replaces the text below the field. `onRead` receives the variables after each edit.
  */
-export function dotenvEditor(text, hint) {
+export function dotenvEditor(text, hint, onRead) {
   const pairs = toPairs(text);
   const status = h(".stack", { role: "status" });
-  const area = textarea({ rows: 8, value: pairs ? "" : text, placeholder: "DB_USER=shop\nDB_PASSWORD='…'", oninput: report });
+  const area = textarea({ rows: 8, value: pairs ? "" : text, placeholder: "DB_USER=shop\nDB_PASSWORD='…'", oninput: onEdit });
   const untouched = area.value;
   const chooser = h("input", { type: "file", hidden: true, onchange: loadChosen });
 
   /** The values, as the file has them, that the user has chosen to trim. */
   const trimmed = new Set();
+  let fillsReferences = false;
+
+  function onEdit() {
+    // The form's error is about the text as it was.
+    area.form?.querySelector(":scope > [role=alert]")?.replaceChildren();
+    report();
+  }
+
+  function referenceButton() {
+    const toggle = () => {
+      fillsReferences = !fillsReferences;
+      area.focus();
+      onEdit();
+    };
+    return h(".row", button(fillsReferences ? "Do not fill in references" : "Fill in references", toggle));
+  }
 
   function readFile() {
-    const file = readDotenv(area.value);
+    const file = readDotenv(area.value, { fillsReferences });
     for (const [name, value] of file.variables) if (trimmed.has(value)) file.variables.set(name, value.trim());
     return file;
   }
@@ -57,15 +75,21 @@ export function dotenvEditor(text, hint) {
   }
 
   function report() {
-    const { variables, problems, warnings } = readFile();
+    const { variables, problems, warnings, references } = readFile();
+    if (!area.value) fillsReferences = false;
+    onRead?.(problems.length ? new Map() : variables);
+    const choice = (references.length > 0 || (fillsReferences && problems.length > 0)) && referenceButton();
     const lines = (texts) => texts.map((each) => h("p", each));
-    if (problems.length) return fill(status, notice("bad", "This file cannot be read.", lines(problems)));
+    if (problems.length) return fill(status, notice("bad", "This file cannot be read.", lines(problems), choice));
     const after = merged(pairs ?? [], variables);
     const replaced = (pairs ?? []).filter((pair, index) => !isSameValue(pair, after[index])).map((pair) => pair.Key);
     const notes = [...(replaced.length ? [`The file replaces the value of ${replaced.join(", ")}.`] : []), ...warnings];
     if (untouched) notes.unshift("The value that you had is read as a .env file. Of its text, only the variables are saved, as JSON.");
     const isShown = variables.size > 0 || notes.length > 0;
-    fill(status, isShown && notice(notes.length ? "warn" : "", `Found ${count(variables.size, "variable")}.`, lines(notes)), whiteSpaceNotice(variables));
+    const empty = emptyNames(variables).length;
+    const found = `Found ${count(variables.size, "variable")}${empty ? `, of which ${empty} ${empty > 1 ? "are" : "is"} empty` : ""}.`;
+    const filled = fillsReferences && references.length > 0 && h("p", `Filled in: ${references.join("; ")}.`);
+    fill(status, isShown && notice(notes.length ? "warn" : "", found, lines(notes), filled, choice), whiteSpaceNotice(variables));
   }
 
   function loadChosen() {
@@ -97,7 +121,7 @@ export function dotenvEditor(text, hint) {
     // When switching editors, return unedited text as is, since a password may look like a variable or a comment.
     if (isLeaving && area.value === untouched) return text;
     const { variables, problems } = readFile();
-    if (problems.length) throw new Error(`The .env file cannot be read. ${problems[0]}`);
+    if (problems.length) throw new Error("The .env file cannot be read. See the reasons below its field.");
     return withPairs(text, merged(pairs ?? [], variables));
   }
 
@@ -121,21 +145,36 @@ export function variablesOf(text) {
   return new Map(pairs.map(({ Key, Value }) => [Key, Value]));
 }
 
-/** Creates the choice between the two layouts of a .env file. `onChange` receives whether each variable is a secret. */
+/**
+ * Creates the choice between the two layouts of a .env file. `onChange` receives whether each variable is a secret.
+ * `showVariables` takes the file's variables, and warns of those that the chosen layout leaves out.
+ */
 export function layoutChooser(isSeparate, onChange) {
   const name = newID();
-  const radio = (checked) => h("input", { type: "radio", name, checked, onchange: () => onChange(separate.checked) });
+  const omissions = h(".empty-variables", { role: "status" });
+  let empty = [];
+  const radio = (checked) => h("input", { type: "radio", name, checked, onchange: () => choose(separate.checked) });
   const [separate, together] = [radio(isSeparate), radio(!isSeparate)];
   const choice = (box, label, hint) => h("label.check", box, h("span", label, h("small", hint)));
   const element = h(
     "fieldset.layouts",
     h("legend", "Store the variables as"),
     choice(separate, "One secret per variable", "Each is named FOLDER/VARIABLE, and has its own history and permissions."),
-    choice(together, "One JSON secret", "It is changed and rolled back as a whole, and can hold empty values."),
+    choice(together, "One JSON secret", "It is changed and taken back as a whole, and can hold empty values."),
+    omissions,
   );
+  function drawOmissions() {
+    const advice = h("p", `A secret cannot be empty. Choose One JSON secret to keep empty variables, or set ${empty[0]}= where the application starts.`);
+    fill(omissions, separate.checked && empty.length > 0 && notice("warn", `Empty, and so left out: ${empty.join(", ")}.`, advice));
+  }
+  function showVariables(variables) {
+    empty = emptyNames(variables);
+    drawOmissions();
+  }
   function choose(isSeparate) {
     (isSeparate ? separate : together).checked = true;
+    drawOmissions();
     onChange(isSeparate);
   }
-  return { element, choose, isSeparate: () => separate.checked };
+  return { element, choose, showVariables, isSeparate: () => separate.checked };
 }

@@ -1,7 +1,8 @@
 // Parses a .env file by the rules of `conclave import env` without a dialect (docs/use/import.md): syntax that tools
 // interpret differently is rejected. Messages give only line numbers, since even what looks like a name may be part of
-// a secret value.
+// a secret value. Only a well-formed assignment with a reference is named.
 
+import { referencesIn, withReferencesFilled } from "./dotenv-references.js";
 import { placeholderIn } from "./placeholders.js";
 
 const LENGTH_MAX = 256 * 1024;
@@ -14,7 +15,6 @@ const ENCRYPTED = [
   ...["age-encryption.org/", "-----BEGIN AGE ENCRYPTED FILE-----", "-----BEGIN PGP MESSAGE-----", "U2FsdGVkX1", "eyJpdiI6"],
 ];
 const SEVERAL_LINES = "seems to belong to a value of several lines. Put all of that value in quotes.";
-const NOT_FILLED_IN = "has ${ or $(, which is not filled in. Write the value itself, in single quotes.";
 
 const ambiguous = (what) => `${what}, which tools read differently. Write the value in single quotes.`;
 const occurrences = (text, character) => text.split(character).length - 1;
@@ -44,14 +44,41 @@ export async function textOfFile(file) {
 
 /**
  * Parses the text. The returned `variables` maps names to values in file order, and is valid only if `problems` is
- * empty.
+ * empty. References to earlier variables are filled in only if it `fillsReferences`; `references` describes each value
+ * for which that works.
  */
-export function readDotenv(source) {
+export function readDotenv(source, { fillsReferences } = {}) {
   const [variables, firstLines, problems, warnings] = [new Map(), new Map(), [], []];
+  /** `resolved` has the values as they are once references are filled in. */
+  const [resolved, references] = [new Map(), []];
+  let room = LENGTH_MAX;
+
+  /** Returns the statement with its references filled in, or with the problem that they cause. */
+  function resolve(statement) {
+    const { line, name, value, problem, isLiteral } = statement;
+    if (problem) return statement;
+    const sources = referencesIn(value, resolved).join(", ");
+    const isReference = !isLiteral && /\$[{(]/.test(value);
+    if (isLiteral && sources) warnings.push(`Line ${line} (${name}) has single quotes, so its reference to ${sources} stays as text. Use double quotes to fill it in.`);
+    const filled = !isLiteral && (sources || isReference) && withReferencesFilled(value, resolved, room);
+    if (filled?.problem && (isReference || fillsReferences)) return { line, problem: `(${name}) ${filled.problem}` };
+    const isFillable = filled && !filled.problem;
+    resolved.set(name, isFillable ? filled.value : value);
+    if (isFillable) {
+      room -= filled.value.length;
+      references.push(sources ? `${name} from ${sources}` : name);
+      if (fillsReferences) return { ...statement, value: filled.value };
+    }
+    if (isReference) return { line, problem: `(${name}) refers to ${sources || "a variable"}. Choose Fill in references, or write the value itself.` };
+    if (filled) warnings.push(`Line ${line} refers to an earlier variable with $. The reference stays as text, and is not filled in.`);
+    return statement;
+  }
+
   if (source.length > LENGTH_MAX) problems.push("The text is too long: a secret holds 64 KB.");
   if (source.includes("\0")) problems.push("The text has zero bytes. Save the file as UTF-8 text.");
   if (source.trimStart().startsWith("#/-------------------.env.vault")) problems.push("The file is encrypted by dotenv-vault. Decrypt it first.");
-  for (const { line, name, value, problem, isLiteral } of problems.length ? [] : statements(source.replace(/\r\n?/g, "\n"))) {
+  for (const statement of problems.length ? [] : statements(source.replace(/\r\n?/g, "\n"))) {
+    const { line, name, value, problem } = resolve(statement);
     const refuse = (reason) => problems.push(`Line ${line} ${reason}`);
     const placeholder = !problem && placeholderIn(value);
     if (problem) refuse(problem);
@@ -59,15 +86,13 @@ export function readDotenv(source) {
     else if (placeholder === "reference") refuse("has a reference or placeholder in place of its value. Write the value itself.");
     else if ((variables.get(name) ?? value) !== value) refuse(`gives the variable of line ${firstLines.get(name)} another value. Delete one.`);
     else {
-      const refers = !isLiteral && [...value.matchAll(/\$([A-Za-z_]\w*)/g)].some(([, other]) => variables.has(other));
-      if (refers) warnings.push(`Line ${line} refers to an earlier variable with $. The reference stays as text, and is not filled in.`);
       if (placeholder) warnings.push(`Line ${line} seems to have a placeholder, which is stored as written.`);
       if (!variables.has(name)) firstLines.set(name, line);
       variables.set(name, value);
     }
     if (problems.length === PROBLEMS_MAX) break;
   }
-  return { variables, problems, warnings };
+  return { variables, problems, warnings, references };
 }
 
 /**
@@ -114,7 +139,6 @@ function quotedValue(mark, inner, behind) {
   if (mark === "'") return { value: inner, isLiteral: true };
   if (mark === "`" || occurrences(inner, "`") > 1) return { problem: ambiguous("has backticks") };
   if (/\\[abfrtv\\'$`\n]/.test(inner)) return { problem: ambiguous("has a backslash escape") };
-  if (/\$[{(]/.test(inner)) return { problem: NOT_FILLED_IN };
   return { value: inner.replaceAll("\\n", "\n").replaceAll('\\"', '"') };
 }
 
@@ -125,7 +149,7 @@ function unquotedProblem(value, hasComment) {
   if (/^#([ \t]|$)/.test(value) || (hasComment && !value)) return "has a comment in the place of its value. Write the value, or delete the comment.";
   if (/^[\p{White_Space}\x1c-\x1f]|[\p{White_Space}\x1c-\x1f](#|$)/u.test(value)) return ambiguous("has unusual white space around its value");
   if (hasComment && hasOpenQuote()) return ambiguous("has a # behind an open quotation mark");
-  return /\$[{(]/.test(value) ? NOT_FILLED_IN : undefined;
+  return undefined;
 }
 
 /** Returns a problem for text that a shell accepts but interprets differently from other tools. */

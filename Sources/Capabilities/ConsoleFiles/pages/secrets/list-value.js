@@ -9,11 +9,13 @@ import { toPairs } from "./members.js";
 /** Longer values scroll, so they need a tab stop. */
 const SHORT_LENGTH = 80;
 
+export const whiteSpaceNote = (text) => text !== text.trim() && "Begins or ends with white space";
+
 /** Renders a revealed value, with a note on what its text alone does not show. */
 export function valueText({ text, isBinary, isJSON }) {
   if (!text) return h("small", "Empty");
   const isLong = text.length > SHORT_LENGTH || text.includes("\n");
-  const note = isBinary ? "Binary, as Base64" : isJSON ? "Not a string" : text !== text.trim() && "Begins or ends with white space";
+  const note = isBinary ? "Binary, as Base64" : isJSON ? "Not a string" : whiteSpaceNote(text);
   return [h(`code.value-text.${isLong ? "long" : ""}`, { tabindex: isLong && 0 }, text), note && h("small", note)];
 }
 

@@ -15,6 +15,7 @@ import { ask, button, changeButton } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { ago, badge, card, count, facts, live, quiet, table, time } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
+import { noteIfLacking } from "../ui/rights.js";
 import { withState } from "./badges.js";
 import { currentVersion } from "./value.js";
 
@@ -73,12 +74,13 @@ function settingsCard(secret, rotation) {
   const { RotationLambdaARN: functionARN, RotationRules: rules } = rotation;
   const needs = rotateNeeds(secret, rotation);
   const toSetup = (label, tone) => button(label, () => openSetup(secret.ARN), { tone, needs: needs[0] });
+  const limit = (what) => secret.isEditable && noteIfLacking(needs[0], (right) => `You may not ${what}. Ask an administrator to do it, or for the right ${right}.`);
   if (!rotation.RotationEnabled || !functionARN) {
     // A promoted replica still refers to a function in another region, which cannot be reused here.
     const mayReuse = parseARN(functionARN).region === session.region && rotation.State !== "paused";
     const again = mayReuse && button("Turn on again", () => turnOnAgain(secret, rotation), { needs });
     const about = quiet("Rotation is off. With it, the secret gets a new value on a schedule.");
-    return card("Rotation", secret.isEditable && [toSetup("Set up rotation", rotation.State === "paused" ? "" : "primary"), again], about);
+    return card("Rotation", secret.isEditable && [toSetup("Set up rotation", rotation.State === "paused" ? "" : "primary"), again], about, limit("set up rotation"));
   }
   // The API rejects these actions while a rotation is in progress.
   const actions = !rotation.VersionId && [
@@ -97,7 +99,7 @@ function settingsCard(secret, rotation) {
     "Next rotation by": !rotation.Events && moment(rotation.NextRotationDate),
     Function: h("span", { title: functionARN }, functionName(functionARN)),
   });
-  return card("Rotation", secret.isEditable && actions, settings);
+  return card("Rotation", secret.isEditable && actions, settings, limit("rotate this secret or change its rotation"));
 }
 
 function rotateNow(secret) {

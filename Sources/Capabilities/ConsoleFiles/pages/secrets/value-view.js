@@ -6,6 +6,7 @@ import { button, copy, tell } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { badge, quiet, rowActions, table } from "../ui/layout.js";
 import { hiddenValue, revealer } from "../ui/reveal.js";
+import { whiteSpaceNote } from "./list-value.js";
 import { isSameValue, toPairs } from "./members.js";
 
 const MEMBER_MASK_LENGTH = 12;
@@ -13,7 +14,8 @@ const WHOLE = "The whole value";
 
 const pairsOf = ({ text, isBinary }) => (isBinary ? undefined : toPairs(text));
 const keysOf = (value) => pairsOf(value)?.map((pair) => pair.Key) ?? [];
-const shown = (pair) => (pair.Value ? [h("code", pair.Value), pair.isBinary && h("small", "Binary, as Base64")] : h("small", "Empty"));
+const spaceNote = (text) => whiteSpaceNote(text) && h("small", whiteSpaceNote(text));
+const shown = (pair) => (pair.Value ? [h("code", pair.Value), pair.isBinary ? h("small", "Binary, as Base64") : spaceNote(pair.Value)] : h("small", "Empty"));
 const isSame = (one, other) => isSameValue(one, other) && one.isBinary === other.isBinary;
 const memberRevealer = (key, build, needs) => revealer("Reveal", hiddenValue(MEMBER_MASK_LENGTH), build, { of: key, needs, tone: "" });
 
@@ -28,7 +30,7 @@ export function valueView(load, { needs, onShape = () => {} } = {}) {
     const [keys, { version, isBinary }] = [keysOf(value), value];
     hasKeys = keys.length > 0;
     onShape({ keys, isBinary });
-    if (!hasKeys) return [isBinary && quiet("The value is binary. This is its Base64."), h("pre", value.text)];
+    if (!hasKeys) return [isBinary && quiet("The value is binary. This is its Base64."), h("pre", value.text), spaceNote(value.text)];
     return membersTable(keys, () => sameVersion(version), needs);
   }
 

@@ -4,6 +4,7 @@ import { ifAllowed, secrets, unless } from "../api/services.js";
 import { ask, button, copy } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { address, card, quiet } from "../ui/layout.js";
+import { noteIfLacking } from "../ui/rights.js";
 import { parsed } from "./members.js";
 import { needs } from "./needs.js";
 import { base64Editor, valueEditor } from "./value-editor.js";
@@ -25,7 +26,8 @@ export function valueCard(secret, onShape) {
   const reading = needs(secret, "GetSecretValue");
   const { place, toggle } = valueView(() => fetchValue(secret), { needs: reading, onShape });
   const copier = button("Copy", () => copy(fetchValue(secret).then((value) => value.text)), { of: "value", needs: reading });
-  return card("Secret value", [toggle, copier, editor("Edit", { of: "value" })], place);
+  const limit = secret.isEditable && noteIfLacking(needs(secret, "PutSecretValue"), () => "You may not change this value. Ask an administrator for a grant to write it.");
+  return card("Secret value", [toggle, copier, editor("Edit", { of: "value" })], place, limit);
 }
 
 /** Returns the version ID of an unfinished rotation, if any. */

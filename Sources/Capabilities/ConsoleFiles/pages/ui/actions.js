@@ -110,4 +110,7 @@ export async function copy(text) {
   say("Copied.");
 }
 
-export const copyable = (text, of) => h(".copyable", button("Copy", () => copy(text), { of }), h("pre", text));
+/** A browser would otherwise break a line between the hyphens of an option such as --node. */
+const withWholeOptions = (text) => text.split(/(?<= )(--[\w-]{1,24})/).map((part, index) => (index % 2 ? h("span.whole", part) : part));
+
+export const copyable = (text, of) => h(".copyable", button("Copy", () => copy(text), { of }), h("pre", withWholeOptions(text)));

@@ -21,3 +21,10 @@ export function guarded(control, needs) {
   });
   return control;
 }
+
+/** Returns a note that appears only if the caller lacks a permission. `textFor` receives the action. */
+export function noteIfLacking(needs, textFor) {
+  const note = h("small", { hidden: true });
+  missingRight(needs).then((action) => action && Object.assign(note, { hidden: false, textContent: textFor(action) }));
+  return note;
+}
