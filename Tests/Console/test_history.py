@@ -15,16 +15,20 @@ from rotating import begin_rotation, finish_rotation
 
 from support.audit import AUDITED, wait_until_anchored
 from support.copies import OldSnapshot
-from support.functions import register
+from support.functions import make_role, register, user_clients
 from support.grants import Person, access, node_with_sign_in
+from support.identities import document
 from support.marks import LONG
-from support.node import Node
+from support.node import Node, new_name
+from support.operator import conclave
 from support.regions import HOME
 from support.sign_in import MockProvider
 from support.trail_gaps import prune_trail
+from support.undo import backed_up, moment, undo  # noqa: F401
 from support.waiting import wait_for
 
 INCOMPLETE = "These results may be incomplete."
+GUESS = "It is not certain that this value was in use before the change."
 
 
 @pytest.fixture(scope="module")
@@ -59,9 +63,24 @@ def assert_lines(console: Console, *lines: str) -> None:
     expect(console.active_area.locator("tbody .sentence")).to_have_text(list(lines))
 
 
-def take_back(console: Console, text: str) -> None:
+def take_back(console: Console, text: str, button: str = "Take back") -> None:
     """Opens the review of the newest line with `text`."""
-    console.row(text).first.get_by_role("button", name="Take back").click()
+    console.row(text).first.get_by_role("button", name=button).click()
+
+
+def function_with_usual_role(node) -> str:
+    """Registers a function whose role has the name that the console and the CLI would give it."""
+    name, iam = new_name("function")[:20], node.client(service="iam")
+    trust = iam.get_role(RoleName=make_role(node).split("/")[-1])["Role"]["AssumeRolePolicyDocument"]
+    role = iam.create_role(RoleName=f"{name}@us-east-1", AssumeRolePolicyDocument=json.dumps(trust))["Role"]
+    iam.put_role_policy(RoleName=role["RoleName"], PolicyName="p", PolicyDocument=document(["*"], Resource="*"))
+    return register(node, FunctionName=name, Role=role["Arn"])
+
+
+def as_team_member(window, node, provider, name: str) -> Console:
+    """Shows the history to a person who may write the application, and may not read the audit trail."""
+    access(node, "grant", "--team", name, "--write", f"prod/{name}/*")
+    return show(window(node).load().sign_in_as(provider, Person(node, provider, name).subject), name)
 
 
 def move(sm, secret: str, to: str, away_from: str) -> None:
@@ -145,9 +164,12 @@ def test_creations_deletions_and_a_json_application(window, node, sm, name):
     expect(console.active_area.locator("td:nth-child(-n + 2)")).to_have_text(["A", "Same", HOSTILE, "Changed"])
     console.press("Close")
 
-    take_back(console, "created FLAG")
-    console.assert_text(f"{flag} will be deleted")
-    console.press("Take back")
+    take_back(console, f"created {whole}", "Delete secret")
+    console.assert_text(f"{whole} will be deleted with all its variables")
+    console.press("Cancel")
+    take_back(console, "created FLAG", "Delete secret")
+    console.assert_text(f"{flag} will be deleted,")
+    console.press("Delete secret")
     take_back(console, "root deleted FLAG")
     assert "DeletedDate" in sm.describe_secret(SecretId=flag)
     console.press("Take back")
@@ -185,7 +207,7 @@ def test_a_change_by_somebody_else_is_not_overwritten(window, node, sm, name):
 
 @LONG
 def test_a_rotation_is_one_line_and_is_not_taken_back(window, node, sm, name):
-    finish_rotation(node, begin_rotation(node, f"prod/{name}/DB"))
+    finish_rotation(node, begin_rotation(node, f"prod/{name}/DB", function_with_usual_role(node)))
     key = f"prod/{name}/KEY"
     sm.create_secret(Name=key, SecretString="first")
     edit(sm, key, "second")
@@ -194,6 +216,9 @@ def test_a_rotation_is_one_line_and_is_not_taken_back(window, node, sm, name):
     take_back(console, "rotated DB")
     console.assert_text("This secret rotates")
     expect(console.control("Open its Rotation tab", "link")).to_have_attribute("href", re.compile("DB/rotation$"))
+    console.press("Close")
+    take_back(console, "created DB", "Delete secret")
+    expect(console.control("Open the secret", "link")).to_have_attribute("href", re.compile("DB$"))
     console.press("Close")
 
     take_back(console, "changed KEY")
@@ -211,7 +236,7 @@ def test_a_team_member_sees_versions_and_takes_back_with_a_write_grant(window, n
     access(node, "grant", "--team", name, "--read", f"prod/{name}/*")
     ben = Person(node, provider, name, email="ben@example.org")
     key = f"dev/{name}/KEY"
-    finish_rotation(node, begin_rotation(node, f"prod/{name}/DB"))
+    finish_rotation(node, begin_rotation(node, f"prod/{name}/DB", function_with_usual_role(node)))
     sm.create_secret(Name=key, SecretString="first")
     edit(ben.sm, key, "second")
     console = window(node).load().sign_in_as(provider, ben.subject)
@@ -227,9 +252,9 @@ def test_a_team_member_sees_versions_and_takes_back_with_a_write_grant(window, n
     assert_lines(console, "Somebody took back a change of KEY", *lines)
     assert value_of(sm, key) == "first"
     check_accessibility(console, "history-team")
-    for line in ("took back", "created KEY", "deleted KEY"):
-        take_back(console, line)
-        console.press("Take back")
+    for line, button in (("took back", "Take back"), ("created KEY", "Delete secret"), ("deleted KEY", "Take back")):
+        take_back(console, line, button)
+        console.press(button)
     assert_lines(console, *lines)
     assert value_of(sm, key) == "second"
     console.go("environments", "history", folders=f"dev/{name}/ staging/{name}/")
@@ -316,3 +341,147 @@ def test_a_version_that_is_gone_is_not_offered(window, node, sm, name):
     console.page.route(f"{node.endpoint}/", drop_first_version)
     take_back(console, "changed KEY")
     console.assert_text("The value from before this change is gone")
+
+
+@LONG
+def test_a_withdrawn_value_does_not_come_back_unannounced(window, node, provider, sm, name):
+    keys = [f"prod/{name}/{each}" for each in ("LATEST", "OLDER")]
+    for key in keys:
+        good = sm.create_secret(Name=key, SecretString="good")["VersionId"]
+        move(sm, key, good, sm.put_secret_value(SecretId=key, SecretString="withdrawn")["VersionId"])
+    others = [sm.create_secret(Name=f"dev/{name}/V{number}", SecretString="x")["Name"] for number in range(10)]
+    with ThreadPoolExecutor(4) as pool:
+        # The edits push the rollbacks out of the first page of the audit trail.
+        list(pool.map(lambda other: [edit(sm, other, str(number)) for number in range(13)], others))
+    for key in keys:
+        sm.put_secret_value(SecretId=key, SecretString="third")
+    sm.put_secret_value(SecretId=keys[1], SecretString="fourth")
+
+    member = as_team_member(window, node, provider, name)
+    member.row("changed OLDER").nth(1).get_by_role("button", name="Take back").click()
+    member.assert_text(GUESS)
+    check_accessibility(member, "take-back-guess")
+
+    console = show(as_root(window(node).load()), name)
+    console.row("changed OLDER").nth(1).get_by_role("button", name="Compare").click()
+    console.press("Reveal The whole value")
+    console.assert_text("good", "third")
+    console.press("Close")
+    for key, line in zip(keys, (console.row("changed LATEST").first, console.row("changed OLDER").nth(1))):
+        line.get_by_role("button", name="Take back").click()
+        console.assert_text("gets back the whole value")
+        console.assert_no_text(GUESS)
+        console.press("Take back")
+        console.assert_text(f"took back a change of {key.split('/')[-1]}")
+        assert value_of(sm, key) == "good"
+
+
+@LONG
+def test_a_write_during_a_rotation_has_its_own_author(window, node, sm, name):
+    ben = user_clients(node, "secretsmanager:*", "sts:GetCallerIdentity")
+    who = ben("sts").get_caller_identity()["Arn"].split("/")[-1]
+
+    def begin(variable: str, function: str) -> tuple[str, str, str]:
+        begin_rotation(node, key := f"prod/{name}/{variable}", function)
+        versions = {labels[0]: each for each, labels in sm.describe_secret(SecretId=key)["VersionIdsToStages"].items()}
+        return key, versions["AWSPENDING"], versions["AWSCURRENT"]
+
+    key, pending, _ = begin("PUT", function_with_usual_role(node))
+    ben().put_secret_value(SecretId=key, SecretString="by hand", ClientRequestToken=pending)
+    key, pending, current = begin("MOVED", function := function_with_usual_role(node))
+    finish_rotation(node, function, steps=1)
+    move(ben(), key, pending, current)
+    begin("OWN_ROLE", own := register(node))
+    finish_rotation(node, own)
+    role = node.client(service="lambda").get_function(FunctionName=own)["Configuration"]["Role"].split("/")[-1]
+
+    console = show(as_root(window(node).load()), name)
+    lines = [f"{own.split(':')[-1]} as {role} rotated OWN_ROLE", "root created OWN_ROLE"]
+    lines += [f"{who} changed MOVED", "root created MOVED", f"{who} changed PUT", "root created PUT"]
+    assert_lines(console, *lines)
+    expect(console.row("changed MOVED")).to_contain_text(f"The function {function.split(':')[-1]} stored the value.")
+
+
+@LONG
+def test_a_session_with_a_function_s_name_is_not_the_cluster(window, node, provider, sm, name):
+    key, function, iam = f"prod/{name}/DB", register(node), node.client(service="iam")
+    sm.create_secret(Name=key, SecretString="first")
+    rules = {"AutomaticallyAfterDays": 30}
+    sm.rotate_secret(SecretId=key, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False)
+    trust = document(["sts:AssumeRole"], Principal={"AWS": function.split(":")[4]})
+    role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
+    iam.put_role_policy(RoleName=name, PolicyName="p", PolicyDocument=document(["secretsmanager:*"], Resource="*"))
+    session = function.split(":")[-1]
+    keys = user_clients(node, "sts:*")("sts").assume_role(RoleArn=role, RoleSessionName=session)["Credentials"]
+    node.client(
+        aws_access_key_id=keys["AccessKeyId"],
+        aws_secret_access_key=keys["SecretAccessKey"],
+        aws_session_token=keys["SessionToken"],
+    ).put_secret_value(SecretId=key, SecretString="by hand")
+    line = f"{session} as {name} changed DB"
+    expect(as_team_member(window, node, provider, name).active_area.locator(".sentence").first).to_have_text(line)
+    assert_lines(show(as_root(window(node).load()), name), line, "root created DB")
+
+
+@LONG
+def test_a_version_with_another_label_is_no_change(window, node, provider, sm, name):
+    sm.create_secret(Name=f"prod/{name}/KEY", SecretString="first")
+    sm.put_secret_value(SecretId=f"prod/{name}/KEY", SecretString="second", VersionStages=["CANDIDATE"])
+    assert_lines(as_team_member(window, node, provider, name), "root stored a version of KEY", "root created KEY")
+
+
+@pytest.fixture
+def make_node(tmp_path, request):
+    """Creates the node of `backed_up`."""
+
+    def make(**options) -> Node:
+        (tmp_path / "node").mkdir()
+        node = Node(tmp_path / "node", **options)
+        request.addfinalizer(node.end)
+        node.init()
+        return node
+
+    return make
+
+
+@LONG
+def test_an_operator_s_undo_and_restore_are_named(window, request):
+    node = request.getfixturevalue("backed_up")
+    sm = node.client()
+    for each in ("KEY", "GONE", "DELETED"):
+        sm.create_secret(Name=f"prod/shop/{each}", SecretString="good")
+    since = moment()
+    for each in ("KEY", "GONE"):
+        sm.put_secret_value(SecretId=f"prod/shop/{each}", SecretString="bad")
+    sm.delete_secret(SecretId="prod/shop/GONE", ForceDeleteWithoutRecovery=True)
+    sm.delete_secret(SecretId="prod/shop/DELETED")
+    undo(node, since)
+    copy = ("prod/shop/KEY", "--at", since, "--as", "prod/shop/COPY", "--data-dir", str(node.data))
+    assert conclave("operator", "snapshot", "restore-secret", *copy).returncode == 0
+
+    console = show(window(node).load().sign_in(), "shop")
+    for line in ("undid a change of KEY", "restored GONE", "restored DELETED", "restored COPY"):
+        expect(console.row(line)).to_contain_text("An operator")
+    expect(console.active_area.locator("tbody .sentence")).to_have_count(11)
+    console.assert_no_text("Not in the audit trail")
+    take_back(console, "undid a change of KEY")
+    console.press("Take back")
+    console.assert_text("root took back a change of KEY")
+    assert value_of(sm, "prod/shop/KEY") == "bad"
+
+
+@LONG
+def test_a_pasted_value_stays_out_of_the_address(window, node, sm, name):
+    sm.create_secret(Name=f"prod/{name}/API_KEY", SecretString="x")
+    console = show(as_root(window(node).load()), name)
+    console.enter("Variable", "hunter2")
+    console.press("Filter")
+    console.assert_text("No changes found.")
+    assert "hunter2" not in console.page.url
+
+
+@LONG
+def test_an_author_of_another_account_is_named_with_it(window, node):
+    script = "async (arn) => (await import('/console/ui/callers.js')).callerName(arn)"
+    page = as_root(window(node).load()).page
+    assert page.evaluate(script, "arn:aws:iam::210987654321:user/ann") == "ann in account 210987654321"

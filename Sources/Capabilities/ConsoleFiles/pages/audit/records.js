@@ -3,12 +3,10 @@
 import { parseARN } from "../api/arn.js";
 import { cloudTrail } from "../api/services.js";
 import { ownAccount } from "../api/session.js";
+import { nameInAccount } from "../ui/callers.js";
 import { breakable, h, notice } from "../ui/dom.js";
 import { badge, link } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
-
-/** The role of everybody who signs in with grants. */
-const PEOPLE_ROLE = "conclave-people";
 
 /**
  * Parses a CloudTrail event, and adds `secrets` (names) and `outcome` ("ok", "denied", "partly denied", "failed" or an
@@ -64,10 +62,9 @@ export function caller({ userIdentity: who }) {
 
 /** Names the caller for a sentence. A session gets its role, since whoever assumes a role chooses that name. */
 export function callerWithRole(record) {
-  const [name, role] = [caller(record), roleOf(record)];
-  if (record.userIdentity.type === "Operator") return record.userIdentity.userName ? `An operator (${name})` : "An operator";
-  if (role === `${name}@${record.awsRegion}`) return `The function ${name}`;
-  return role && role !== PEOPLE_ROLE ? `${name} as ${role}` : name;
+  const { type, userName, arn } = record.userIdentity;
+  if (type === "Operator") return userName ? `An operator (${userName})` : "An operator";
+  return roleOf(record) && arn ? nameInAccount(arn, record.awsRegion) : caller(record);
 }
 
 /** Lets a name such as ResourceNotFound wrap between its words in a narrow column. */

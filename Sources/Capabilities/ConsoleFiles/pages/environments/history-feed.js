@@ -9,12 +9,15 @@ import { ownAccount } from "../api/session.js";
 import { searchBy } from "../audit/search.js";
 import { needs } from "../secrets/needs.js";
 import { searchUpTo } from "../secrets/search.js";
+import { ownSecretName } from "../ui/folders.js";
 import { inTurns } from "../ui/turns.js";
-import { ACTIONS, changesOf, TICK_SECONDS } from "./history-replay.js";
+import { changesOf, TICK_SECONDS } from "./history-replay.js";
+import { ACTIONS } from "./history-sources.js";
 
 /**
- * @import { AuditRecord, Change, Secret, Version } from "./history-replay.js"
- * @typedef {object} Variable One secret. If it was deleted and created again, each life is a variable of its own.
+ * @import { Change } from "./history-replay.js"
+ * @import { AuditRecord, Secret, Version } from "./history-sources.js"
+ * @typedef {object} Variable One secret. A new secret with the name of a deleted one is another variable.
  * @property {string} key
  * @property {string} name
  * @property {AuditRecord[]} records
@@ -30,9 +33,6 @@ const SECRETS_MAX = 5_000;
 const RECORDS_PER_SEARCH = 500;
 /** The most searches of the trail, and rounds of `PAGE_SIZE` version lists, for one page. */
 const ROUNDS_MAX = 4;
-
-/** @type {(folder: string) => string} The name of the JSON secret that can stand in for a folder. */
-export const ownSecretName = (folder) => folder.slice(0, -1) || folder;
 
 /** @type {(arn: string) => string} Leaves out the region, which differs between a primary and its replica. */
 const keyOf = (arn) => arn.replace(/.*?:secret:/, "");
@@ -75,9 +75,9 @@ function latestChange({ secret, records }) {
   return Math.max(...times.map((time) => time ?? 0), records[0]?.at ?? 0);
 }
 
-/** @type {(variable: Variable) => Line[]} */
-function linesOf(variable) {
-  const changes = changesOf(variable.secret, variable.versions ?? [], variable.records.toReversed());
+/** @type {(variable: Variable, hasGaps: boolean) => Line[]} */
+function linesOf(variable, hasGaps) {
+  const changes = changesOf(variable.secret, variable.versions ?? [], variable.records.toReversed(), hasGaps);
   return changes.map((change, index) => ({
     ...change,
     variable,
@@ -164,7 +164,8 @@ export class Feed {
       const unread = variables.filter(({ secret, versions }) => secret && !versions);
       unread.sort((one, other) => latestChange(other) - latestChange(one));
       const horizon = Math.max(this.trailHorizon, unread.length ? latestChange(unread[0]) : -Infinity);
-      const known = variables.filter(({ secret, versions }) => !secret || versions).flatMap(linesOf);
+      const read = variables.filter(({ secret, versions }) => !secret || versions);
+      const known = read.flatMap((variable) => linesOf(variable, this.gaps.length > 0));
       const found = known.filter((line) => line.at > horizon && newestFirst(after, line) < 0).sort(newestFirst);
       const isTrailBehind = horizon === this.trailHorizon;
       if (found.length > PAGE_SIZE) return { lines: found.slice(0, PAGE_SIZE), next: found[PAGE_SIZE - 1] };
@@ -173,4 +174,22 @@ export class Feed {
       await (isTrailBehind ? this.readTrail() : this.readVersions(unread.slice(0, PAGE_SIZE + 1)));
     }
   }
+}
+
+/**
+ * Returns `line` with a better `before` if that is a guess, from a search of the trail for its secret alone.
+ * @type {(line: Line) => Promise<Line>}
+ */
+export async function resolveGuess(line) {
+  if (!line.isBeforeGuessed || !line.recordId) return line;
+  const { key, name } = line.variable;
+  const feed = new Feed([], [name], (each) => each === name);
+  for (let round = 0; round < ROUNDS_MAX && feed.trailHorizon > -Infinity; round++) {
+    await feed.readTrail();
+    const records = feed.variables.get(key)?.records ?? [];
+    const lines = linesOf({ ...line.variable, records }, feed.gaps.length > 0);
+    const found = lines.find(({ recordId }) => recordId === line.recordId);
+    if (found && !found.isBeforeGuessed) return { ...line, before: found.before, isBeforeGuessed: false };
+  }
+  return line;
 }

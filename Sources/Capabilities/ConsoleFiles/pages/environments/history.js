@@ -4,88 +4,25 @@ import { missingRight } from "../api/rights.js";
 import { ownARN, session } from "../api/session.js";
 import { gapsNotice, trailProblem } from "../audit/records.js";
 import { isReplica } from "../secrets/badges.js";
-import { needs } from "../secrets/needs.js";
-import { button } from "../ui/actions.js";
-import { breakable, fill, h, notice } from "../ui/dom.js";
+import { fill, h, notice } from "../ui/dom.js";
+import { ownSecretName } from "../ui/folders.js";
 import { field, input, select, submitButton, suggestions } from "../ui/forms.js";
-import { asked, keepInAddress, link, paged, quiet, rowActions, table, time } from "../ui/layout.js";
+import { asked, keepInAddress, paged, quiet, table } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
 import { applicationHeading, applicationTabs, applicationTitle } from "./application-tabs.js";
-import { environmentLabel, queryOf } from "./applications.js";
+import { queryOf } from "./applications.js";
 import { splitFolders } from "./folders.js";
-import { Feed, ownSecretName, secretsIn, TRAIL_RIGHT } from "./history-feed.js";
+import { Feed, secretsIn, TRAIL_RIGHT } from "./history-feed.js";
+import { placeOf, rowOf } from "./history-rows.js";
 import { stageOf } from "./stages.js";
-import { compareVersions, takeBack, undoingCall } from "./take-back.js";
 
 /**
  * @import { Line } from "./history-feed.js"
- * @import { Change, Secret } from "./history-replay.js"
- * @typedef {{ folders: string[], labels: string[], listed: Secret[], hasTrail: boolean }} Application
+ * @import { Application } from "./history-rows.js"
+ * @import { Secret } from "./history-sources.js"
  */
 
 const SUGGESTIONS_MAX = 500;
-const VERBS = {
-  created: "created",
-  changed: "changed",
-  stored: "stored a version of",
-  tookBack: "took back a change of",
-  rotated: "rotated",
-  deleted: "deleted",
-  destroyed: "permanently deleted",
-  restored: "restored",
-};
-
-/**
- * Returns a secret's `folder`, and its `variable`, which is empty for a secret that holds the whole environment.
- * @type {(folders: string[], name: string) => { folder: string, variable: string }}
- */
-function placeOf(folders, name) {
-  const [folder = ""] = folders
-    .filter((each) => `${name}/`.startsWith(each))
-    .sort((one, other) => other.length - one.length);
-  return { folder, variable: name.slice(folder.length) };
-}
-
-/** @type {(change: Change, subject: unknown) => unknown[]} */
-const sentence = ({ who, kind }, subject) => [who ?? "Somebody", ` ${VERBS[kind]} `, subject];
-
-/** @type {(line: Line, application: Application, feed: Feed) => Promise<Record<string, unknown>>} */
-async function rowOf(line, { folders, labels, hasTrail }, feed) {
-  const { name, secret, versions = [], isUnlisted } = line.variable;
-  const { folder, variable } = placeOf(folders, name);
-  const [subject, label] = [variable || name, labels[folders.indexOf(folder)]];
-  const operation = undoingCall(line);
-  const isReadOnly = secret && operation && (await missingRight(needs(secret, operation)));
-  const remarks = [
-    line.kind === "stored" && "It was taken back, or was never in use.",
-    hasTrail && !feed.trailError && !line.isRecorded && "Not in the audit trail.",
-    !variable && line.before && "This secret holds all variables. Compare shows which of them changed.",
-  ].filter(Boolean);
-  const of = `${subject} in ${label}`;
-  const actions = [];
-  const [from, to] = [line.before, line.after].map(
-    (id) => versions.find(({ VersionId }) => VersionId === id)?.VersionId,
-  );
-  if (secret && !secret.DeletedDate && from && to) {
-    const compare = () =>
-      compareVersions(secret, from, to, `${name}, before and after this change. Comparing counts as reading.`);
-    const options = { tone: "", of, needs: needs(secret, "GetSecretValue") };
-    actions.push(button("Compare", compare, options));
-  }
-  if (secret && operation && !isReadOnly) {
-    const review = () => takeBack(line, secret, (change) => sentence(change, of));
-    const options = { tone: "", of };
-    actions.push(button("Take back", review, options));
-  }
-  const target = secret && !isUnlisted ? link(subject, "secrets", name, "versions") : h("strong", breakable(subject));
-  return {
-    Change: h("div", h("p.sentence", sentence(line, target)), remarks.length > 0 && h("small", remarks.join(" "))),
-    Environment: environmentLabel(folder, label),
-    When: h("span", line.isTimeGuessed && "By ", time(line.at)),
-    Actions: rowActions(actions),
-    readOnlyIn: isReadOnly && label,
-  };
-}
 
 /** @type {(feed: Feed) => unknown[]} Says what the list lacks. */
 function gapNotices({ gaps, trailError, variables }) {

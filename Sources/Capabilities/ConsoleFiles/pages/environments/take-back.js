@@ -12,16 +12,19 @@ import { ask, button, tell } from "../ui/actions.js";
 import { callerName } from "../ui/callers.js";
 import { h, notice } from "../ui/dom.js";
 import { count, link, quiet, time } from "../ui/layout.js";
-import { versionsOf } from "./history-feed.js";
+import { resolveGuess, versionsOf } from "./history-feed.js";
 
 /**
  * @import { Line } from "./history-feed.js"
- * @import { Change, Secret, Version } from "./history-replay.js"
+ * @import { Change } from "./history-replay.js"
+ * @import { Secret, Version } from "./history-sources.js"
  * @typedef {"UpdateSecretVersionStage" | "DeleteSecret" | "RestoreSecret"} Operation
  */
 
 const RECOVERY_DAYS = 30;
 const LATER_SHOWN = 5;
+const GUESS_ADVICE =
+  "It may have been withdrawn, or never used: only a complete audit trail shows that. Compare the values first.";
 const CHANGED =
   "Somebody has changed this variable meanwhile, so nothing was taken back. Close this dialog to see their change.";
 
@@ -34,9 +37,13 @@ export function undoingCall(line) {
   if (!secret || isUnlisted) return undefined;
   const isLastOfKind = !line.later.some(({ kind }) => kind === line.kind);
   if (secret.DeletedDate) return line.kind === "deleted" && isLastOfKind ? "RestoreSecret" : undefined;
-  if (line.kind === "created" || (line.kind === "restored" && isLastOfKind)) return "DeleteSecret";
-  return line.before && line.before !== seenVersion(line) ? "UpdateSecretVersionStage" : undefined;
+  if (line.kind === "created" || (line.kind === "restored" && line.recordId && isLastOfKind)) return "DeleteSecret";
+  const mayDiffer = (line.isBeforeGuessed && line.recordId) || (line.before && line.before !== seenVersion(line));
+  return mayDiffer ? "UpdateSecretVersionStage" : undefined;
 }
+
+/** @type {(operation?: Operation) => string} */
+export const undoLabel = (operation) => (operation === "DeleteSecret" ? "Delete secret" : "Take back");
 
 /**
  * Describes the secret anew, and returns it with the `reason` why the change cannot be taken back, if there is one.
@@ -51,6 +58,10 @@ async function check(line, seen) {
     return { secret, reason: `This secret is a replica. Take the change back in ${place}.` };
   }
   if (secret.RotationEnabled || pendingVersion(secret)) {
+    if (!line.after || line.kind === "created") {
+      const reason = "This secret rotates, so a database may depend on it. Delete or restore it on its own page.";
+      return { secret, reason, advice: link("Open the secret", "secrets", secret.Name) };
+    }
     const reason =
       "This secret rotates, so an older value may no longer work: its database would keep the new password. Change it on its Rotation tab.";
     return { secret, reason, advice: link("Open its Rotation tab", "secrets", secret.Name, "rotation") };
@@ -66,7 +77,7 @@ async function check(line, seen) {
 }
 
 /** @type {(secret: Secret, from: string, to: string, about: string) => Promise<void>} */
-export const compareVersions = (secret, from, to, about) =>
+const compareVersions = (secret, from, to, about) =>
   compareValues(
     () => fetchValue(secret, from),
     () => fetchValue(secret, to),
@@ -74,9 +85,17 @@ export const compareVersions = (secret, from, to, about) =>
     needs(secret, "GetSecretValue"),
   );
 
+/** @type {(listed: Line, secret: Secret) => Promise<void>} Compares the values before and after a change. */
+export async function compareChange(listed, secret) {
+  const { before = "", after = "", isBeforeGuessed } = await resolveGuess(listed);
+  const doubt = isBeforeGuessed ? " It is not certain that the first value was in use before it." : "";
+  const about = `${secret.Name}, before and after this change.${doubt} Comparing counts as reading.`;
+  await compareVersions(secret, before, after, about);
+}
+
 /** @type {(line: Line, describe: (change: Change) => unknown) => unknown} */
 function laterNotice({ later }, describe) {
-  const changes = later.filter(({ kind }) => ["changed", "tookBack", "rotated"].includes(kind)).reverse();
+  const changes = later.filter(({ after }) => after).reverse();
   const items = changes.slice(0, LATER_SHOWN).map((change) => h("li", describe(change), ", ", time(change.at)));
   return (
     items.length > 0 && notice("warn", `This also undoes ${count(changes.length, "later change")}.`, h("ul", items))
@@ -99,9 +118,7 @@ function valueReview(line, secret, old) {
       ".",
     ),
     line.isBeforeGuessed &&
-      quiet(
-        "That is the next older version. Without the audit trail, it is not certain that it was in use before this change.",
-      ),
+      notice("warn", "It is not certain that this value was in use before the change.", h("p", GUESS_ADVICE)),
     secret.RotationLambdaARN &&
       notice("warn", "This secret used to rotate.", h("p", "Its database may refuse the older password.")),
     h(".row", button("Compare values", compare, options), h("small", "Comparing counts as reading.")),
@@ -110,15 +127,21 @@ function valueReview(line, secret, old) {
 
 /**
  * Opens the review of a line for which `undoingCall` has a result. `describe` renders a change as a sentence.
- * @type {(line: Line, seen: Secret, describe: (change: Change) => unknown) => Promise<void>}
+ * `isWhole` says that the secret holds a whole environment.
+ * @type {(listed: Line, seen: Secret, describe: (change: Change) => unknown, isWhole: boolean) => Promise<void>}
  */
-export async function takeBack(line, seen, describe) {
-  const [title, operation] = ["Take back this change?", undoingCall(line)];
+export async function takeBack(listed, seen, describe, isWhole) {
+  const [operation, line] = [undoingCall(listed), await resolveGuess(listed)];
   let state = await check(line, seen);
   /** @param {HTMLElement} dialog */
   const reloadIfStale = (dialog) =>
     dialog.addEventListener("close", () => state.isStale && dispatchEvent(new Event("refresh")));
   const isMove = operation === "UpdateSecretVersionStage";
+  if (isMove && !line.before)
+    state.reason ??= "The value from before this change is unknown. Choose one on the secret's Versions tab.";
+  if (isMove && line.before === seenVersion(line)) {
+    state.reason ??= `The value from before this change ${line.isBeforeGuessed ? "seems to be" : "is"} current already.`;
+  }
   const old = isMove && !state.reason && (await versionsOf(seen)).find(({ VersionId }) => VersionId === line.before);
   if (isMove && !old)
     state.reason ??=
@@ -144,12 +167,16 @@ export async function takeBack(line, seen, describe) {
   }
 
   const name = h("strong", seen.Name);
-  const deletion = ` will be deleted, and applications cannot read it from then on. You can restore it for ${RECOVERY_DAYS} days.`;
+  const deletion = ` will be deleted${isWhole ? " with all its variables" : ""}, and applications cannot read it from then on. You can restore it for ${RECOVERY_DAYS} days.`;
   const effect = old
     ? valueReview(line, state.secret, old)
     : h("p", name, operation === "DeleteSecret" ? deletion : " will be restored, with its last value.");
   const content = [quiet(describe(line), ", ", time(line.at), "."), effect, laterNotice(line, describe)];
-  const tone = operation === "DeleteSecret" ? "bad" : "";
-  const done = "The change is taken back.";
-  reloadIfStale(ask({ title, content, label: "Take back", tone, needs: undefined, change, done, next: undefined }));
+  const [title, tone, done] =
+    operation === "DeleteSecret"
+      ? ["Delete this secret?", "bad", "The secret is deleted."]
+      : ["Take back this change?", "", "The change is taken back."];
+  reloadIfStale(
+    ask({ title, content, label: undoLabel(operation), tone, needs: undefined, change, done, next: undefined }),
+  );
 }
