@@ -223,7 +223,7 @@ let package = Package(
             module("Runner", on: ["AWSClient", "CSystemTrust", "LoopbackServer", "RotationClient", "Webhooks"], unoptimized),
             module("Import", on: ["SecretReader"], small),
             module("Login", on: ["AWSClient", "LoopbackServer"], small),
-            module("Launcher", on: ["SecretReader", "ValueScanning"], small),
+            module("Launcher", on: ["SecretReader", "ValueScanning"]),
             module("Everyday", on: ["Agent", "Import", "RotationClient"], small),
             module("Dev", on: ["Operator", "Runner"], unoptimized),
             module("EntryPoint", on: ["Everyday", "Launcher"], small),

@@ -84,6 +84,24 @@ struct MaskingTests {
         #expect(masked(printed, by: masker(value, name: name)) == expected)
     }
 
+    /// Two letters make patterns overlap, so that fallbacks lead from deep nodes into the table of the shallow ones.
+    @Test(arguments: [3, 400])
+    func theMatcherFindsTheLongestPatternAtEachByte(patternCount: Int) {
+        var random = SplitMix(seed: 1)
+        let texts = (0..<patternCount).map { _ in
+            (0..<Int.random(in: 12...40, using: &random)).map { _ in UInt8.random(in: 0x61...0x62, using: &random) }
+        }
+        let matcher = PatternMatcher(texts.map { .init(text: $0.withUnsafeBytes { SecretBytes(copying: $0) }) })
+        let stream = texts.suffix(20).flatMap { $0.dropLast(3) + $0 }
+        let patterns = Set(texts)
+        var state = PatternMatcher.root
+        for (index, byte) in stream.enumerated() {
+            state = matcher.state(after: state, reading: byte)
+            let longest = (1...min(40, index + 1)).last { patterns.contains(Array(stream[...index].suffix($0))) }
+            #expect(Int(matcher[state].matchLength) == longest ?? 0)
+        }
+    }
+
     @Test func theSourcesNameCountsToo() {
         func isPlain(_ variable: String, _ id: String, member: String? = nil) -> Bool {
             let reference = ValueReference(id: id, member: member)

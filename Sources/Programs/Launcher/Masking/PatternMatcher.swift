@@ -3,10 +3,10 @@ internal import Crypto
 /// An Aho-Corasick automaton, which finds all patterns in a stream in linear time.
 ///
 /// A state stands for the longest end of the stream with which a pattern begins. Nodes are stored by depth, so siblings
-/// are adjacent, and the shallow nodes that most bytes visit stay in the processor's cache.
+/// are adjacent. The shallow nodes, which most bytes visit, also have a table of their next states.
 ///
-/// `@unchecked Sendable`: the nodes are written only in `init`. They spell the patterns, so they are in memory that can
-/// be wiped.
+/// `@unchecked Sendable`: the nodes and the table are written only in `init`. They spell the patterns, so they are in
+/// memory that can be wiped.
 final class PatternMatcher: @unchecked Sendable {
     struct Pattern {
         let text: SecretBytes
@@ -33,15 +33,22 @@ final class PatternMatcher: @unchecked Sendable {
     static var root: State { 0 }
     static let wordByteCountMax = UInt8.bitWidth - 1
 
+    /// A row has a next state for each byte, so the table has at most 4 MiB.
+    private static let rowCountMax = 4_096
+    private static let rowLength = 256
+
     private let nodes: UnsafeMutablePointer<Node>
     private var nodeCount = 1
-    /// The root's children by byte, since most of a stream is read in that state.
-    private let rootChildren = UnsafeMutablePointer<State>.allocate(capacity: 256)
+    /// A row for each of the first `rowCount` states.
+    private let table: UnsafeMutablePointer<State>
+    private var rowCount: State = 1
 
     init(_ patterns: [Pattern]) {
-        nodes = .allocate(capacity: patterns.reduce(1) { $0 + $1.text.count })
+        let nodeCountMax = patterns.reduce(1) { $0 + $1.text.count }
+        nodes = .allocate(capacity: nodeCountMax)
         nodes.initialize(to: Node())
-        rootChildren.initialize(repeating: Self.root, count: 256)
+        table = .allocate(capacity: min(nodeCountMax, Self.rowCountMax) * Self.rowLength)
+        table.initialize(repeating: Self.root, count: Self.rowLength)
         let sorted = patterns.filter { $0.text.count > 0 }.sorted { first, second in
             first.text.withUnsafeBytes { bytes in second.text.withUnsafeBytes { bytes.lexicographicallyPrecedes($0) } }
         }
@@ -56,12 +63,14 @@ final class PatternMatcher: @unchecked Sendable {
             }
             unfinished.removeLast(unfinished.count - keptCount)
         }
+        while rowCount < min(nodeCount, Self.rowCountMax) { addRow() }
     }
 
     deinit {
         wipe(UnsafeMutableRawBufferPointer(start: nodes, count: nodeCount * MemoryLayout<Node>.stride))
+        wipe(UnsafeMutableRawBufferPointer(UnsafeMutableBufferPointer(start: table, count: row(rowCount) - table)))
         nodes.deallocate()
-        rootChildren.deallocate()
+        table.deallocate()
     }
 
     /// The length of the longest pattern.
@@ -71,7 +80,7 @@ final class PatternMatcher: @unchecked Sendable {
 
     func state(after state: State, reading byte: UInt8) -> State {
         var state = state
-        while state != Self.root {
+        while state >= rowCount {
             let node = self[state]
             var child = node.firstChild
             var count = State(node.childCount)
@@ -83,7 +92,20 @@ final class PatternMatcher: @unchecked Sendable {
             if count == 1, self[child].byte == byte { return child }
             state = node.fallback
         }
-        return rootChildren[Int(byte)]
+        return row(state)[Int(byte)]
+    }
+
+    private func row(_ state: State) -> UnsafeMutablePointer<State> { table + Int(state) * Self.rowLength }
+
+    /// A state goes where its fallback goes, except to its own children. The fallback is shallower, so it has its row.
+    private func addRow() {
+        let node = self[rowCount]
+        let newRow = row(rowCount)
+        newRow.initialize(from: row(node.fallback), count: Self.rowLength)
+        for child in node.firstChild..<node.firstChild + State(node.childCount) {
+            newRow[Int(self[child].byte)] = child
+        }
+        rowCount += 1
     }
 
     /// Requires that all shallower nodes exist, and that patterns arrive in sorted order.
@@ -99,7 +121,7 @@ final class PatternMatcher: @unchecked Sendable {
                     depth: depth, matchLength: self[fallback].matchLength, wordLengths: self[fallback].wordLengths,
                     byte: byte, fallback: fallback))
             if self[parent].childCount == 0 { nodes[Int(parent)].firstChild = State(nodeCount) }
-            if parent == Self.root { rootChildren[Int(byte)] = State(nodeCount) }
+            if parent == Self.root { row(Self.root)[Int(byte)] = State(nodeCount) }
             nodes[Int(parent)].childCount += 1
             nodeCount += 1
         }
