@@ -26,9 +26,10 @@ extension ParameterCommand: StateCommand {
 
     func effects(in schema: Schema) -> CommandEffects {
         let ids = parameterIDs
+        let commitMode: CommandEffects.CommitMode = if case .put = self { .onDemand } else { .batched }
         return CommandEffects(
             resource: ids.first?.name.path, otherResources: ids.dropFirst().map(\.resource),
-            permissions: changesTags ? .resourceAttributes : .unchanged, commit: .batched)
+            permissions: changesTags ? .resourceAttributes : .unchanged, commit: commitMode)
     }
 
     var lowDiskExemption: Revocation? { changesTags ? .policy : nil }

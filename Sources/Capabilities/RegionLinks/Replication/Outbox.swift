@@ -47,9 +47,11 @@ package struct Outbox: Sendable {
     private static let busySecretCount = 64
     /// A round with at least this many secrets is catching up, and the next one starts without a delay.
     private static let catchUpSecretCount = 4 * StateLimits.deliveriesPerBatchMax
-    /// How long applied changes may stay invisible to the outbox. Under steady writes without reads, the state is
+    /// How long applied changes may stay invisible to the outbox under steady writes. Without reads, the state is
     /// rarely committed.
     private static let commitDelayMax = Duration.milliseconds(400)
+    /// Up to this many uncommitted entries are a light load, for which a commit in each round is cheap.
+    private static let lightLoadEntryCount: UInt64 = 16
 
     private let localCluster: LocalClusterContext
     private let region: String
@@ -189,11 +191,12 @@ package struct Outbox: Sendable {
         if index != lastCommit.index { lastCommit = (index, localCluster.runtime.now) }
         // Wait for a commit after a round that sent changes, because the next round would otherwise read them as still
         // pending and send them again. One change also makes further changes likely.
-        let isCommitDue = sentCount > 0 || localCluster.runtime.now - lastCommit.at >= Self.commitDelayMax
+        let applier = localCluster.state.applier
+        let isCommitDue =
+            sentCount > 0 || applier.uncommittedCount <= Self.lightLoadEntryCount
+            || localCluster.runtime.now - lastCommit.at >= Self.commitDelayMax
         // Audit anchors alone need no commit.
-        if isCommitDue, !localCluster.state.applier.isEverythingVisible {
-            await localCluster.handle.waitUntilVisible()
-        }
+        if isCommitDue, !applier.isEverythingVisible { await localCluster.handle.waitUntilVisible() }
         sentCount = 0
     }
 

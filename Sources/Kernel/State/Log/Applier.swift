@@ -9,8 +9,8 @@ internal import Threads
 /// Applies committed log entries to the state, in order, on a dedicated thread that is the only writer of LMDB.
 ///
 /// Each entry is answered as soon as it has been applied inside the open write transaction. The thread commits that
-/// transaction when a reader waits for it, when the queue is empty, or when the transaction has grown large or old. The
-/// log provides durability: after a crash it is replayed from the last commit that survived.
+/// transaction when a reader waits for it, when it has grown large or old, or as its commands' ``CommandEffects``
+/// demand. The log provides durability: after a crash it is replayed from the last commit that survived.
 ///
 /// Thread-safe.
 package final class Applier: Sendable {
@@ -231,6 +231,12 @@ package final class Applier: Sendable {
     /// Whether a read transaction that starts now shows every acknowledged change that an API call can read.
     package var isEverythingVisible: Bool { undeferredIndex.load(ordering: .sequentiallyConsistent) <= visibleIndex }
 
+    /// The number of applied entries that a read transaction does not show yet.
+    package var uncommittedCount: UInt64 {
+        let visibleIndex = visibleIndex
+        return max(appliedIndex, visibleIndex) - visibleIndex
+    }
+
     /// Like ``visibleIndex``, but includes the entries after it if no API call can read their changes.
     package var clientVisibleIndex: UInt64 {
         let index = appliedIndex
@@ -319,7 +325,7 @@ package final class Applier: Sendable {
     }
     /// - Parameter change: The mutation applied at `index`, if readers cannot see it yet.
     func didApply(_ index: UInt64, _ change: (mutation: Mutation, effects: CommandEffects)? = nil) {
-        if change?.effects.commit != .deferred || !defersCommits.load(ordering: .sequentiallyConsistent) {
+        if change?.effects.commit != .deferred || !mayDeferCommits {
             undeferredIndex.store(index, ordering: .sequentiallyConsistent)
         }
         if let (mutation, effects) = change {
@@ -363,6 +369,7 @@ package final class Applier: Sendable {
         if !isNotificationPending.exchange(true, ordering: .sequentiallyConsistent) { listener.onProgress() }
     }
     func didCommit() { visibility.recordCommit() }
+    var mayDeferCommits: Bool { defersCommits.load(ordering: .sequentiallyConsistent) }
     var isCommitRequested: Bool { visibility.isCommitRequested }
     var isStopRequested: Bool { isClosing.load(ordering: .relaxed) }
     func setRemovableIndex(_ index: UInt64) { removableIndexStorage.store(index, ordering: .relaxed) }

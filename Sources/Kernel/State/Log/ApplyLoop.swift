@@ -32,6 +32,8 @@ struct ApplyLoop: ~Copyable {
     private var uncommittedByteCount = 0
     /// When the first uncommitted entry was applied.
     private var uncommittedSince = ContinuousClock.now
+    /// Whether an uncommitted entry is committed as soon as entries pause.
+    private var needsIdleCommit = false
     /// Whether the next commit must be synced: other nodes wait for it to be durable, and no later commit may come to
     /// flush it.
     private var needsSync = false
@@ -69,10 +71,7 @@ struct ApplyLoop: ~Copyable {
                 }
                 if isTransactionFull { try commit() }
             }
-            let ageMax =
-                isCommitDeferred
-                ? CommitLimits.deferredAgeMax : CommitLimits.ageMax(entryCount: uncommittedEntries.count)
-            if workItems.isEmpty || applier.isCommitRequested || .now - uncommittedSince >= ageMax { try commit() }
+            if workItems.isEmpty || applier.isCommitRequested || .now >= commitDeadline { try commit() }
             if isClosed && workItems.isEmpty { return }
         }
         // If the remaining work includes a snapshot, it is installed at the next start.
@@ -82,10 +81,19 @@ struct ApplyLoop: ~Copyable {
     /// Whether the open transaction has only deferred commands.
     private var isCommitDeferred: Bool { applier.isEverythingVisible }
 
+    /// When the open transaction is committed although nobody has asked for it.
+    private var commitDeadline: ContinuousClock.Instant {
+        let ageMax =
+            isCommitDeferred ? CommitLimits.deferredAgeMax : CommitLimits.ageMax(entryCount: uncommittedEntries.count)
+        return uncommittedSince + ageMax
+    }
+
     /// How long to wait for more entries before a commit, in milliseconds.
     private var idleTimeout: Int {
-        guard isCommitDeferred else { return CommitLimits.idleMilliseconds(entryCount: uncommittedEntries.count) }
-        return max(0, Int((uncommittedSince + CommitLimits.deferredAgeMax - .now) / .milliseconds(1)))
+        if needsIdleCommit || !applier.mayDeferCommits {
+            return CommitLimits.idleMilliseconds(entryCount: uncommittedEntries.count)
+        }
+        return max(0, Int((commitDeadline - .now) / .milliseconds(1)))
     }
 
     private var isTransactionFull: Bool {
@@ -185,6 +193,7 @@ struct ApplyLoop: ~Copyable {
             applier.setRemovableIndex(lastCommittedIndex)
         }
         needsSync = false
+        needsIdleCommit = false
         uncommittedEntries.removeAll(keepingCapacity: true)
         uncommittedByteCount = 0
         applier.didCommit()
@@ -215,9 +224,14 @@ struct ApplyLoop: ~Copyable {
         if uncommittedEntries.isEmpty { uncommittedSince = .now }
         uncommittedEntries.append(retainedEntry)
         uncommittedByteCount += entry.byteCount
-        guard case .mutation(let mutation) = decryptedEntry.content else { return .none }
-        let effects = mutation.command.value.effects(in: schema)
+        let effects: CommandEffects =
+            if case .mutation(let mutation) = decryptedEntry.content {
+                mutation.command.value.effects(in: schema)
+            } else {
+                .none
+            }
         if effects.commit == .withSync { needsSync = true }
+        if effects.commit.isCommittedWhenIdle { needsIdleCommit = true }
         return effects
     }
 

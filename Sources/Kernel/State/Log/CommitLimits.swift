@@ -22,7 +22,8 @@ enum CommitLimits {
     /// metrics do not request a commit, so they lag by up to this much.
     static func ageMax(entryCount: Int) -> Duration { .milliseconds(min(max(2 * entryCount, 1_000), 4_000)) }
 
-    /// How long an idle thread waits for more entries before it commits. Each uncommitted entry adds a millisecond,
-    /// since a pause in a stream of writes is more likely a slow sync than the stream's end.
+    /// How long an idle thread waits for more entries before it commits a ``CommandEffects/CommitMode/batched`` command.
+    /// Each uncommitted entry adds a millisecond, since a pause in a stream of writes is more likely a slow sync than
+    /// the stream's end.
     static func idleMilliseconds(entryCount: Int) -> Int { min(20 + entryCount, 200) }
 }

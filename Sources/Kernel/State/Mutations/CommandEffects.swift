@@ -12,8 +12,12 @@ package struct CommandEffects: Equatable, Sendable {
     }
 
     package enum CommitMode: Sendable {
-        /// Committed on the applier's normal schedule, or when a reader waits.
+        /// Committed as soon as entries pause, or when a reader waits. Tasks that only watch the state see it soon.
         case batched
+        /// Committed when a reader waits, and otherwise within a second. For frequent commands, which would each get a
+        /// commit of their own. Whatever must see such a change at once has to wait for it, as reads, watchers and
+        /// replicas do.
+        case onDemand
         /// No API call reads the command's changes, so it may stay uncommitted for seconds, unless a task waits for it.
         case deferred
         /// Like `batched`, but a long poll may wait for the change, so it is committed sooner while there is one.
@@ -26,9 +30,17 @@ package struct CommandEffects: Equatable, Sendable {
         /// The command is slow, and does not change the result of any single-resource read, so those reads do not wait
         /// for it.
         case concurrentWithReads
-        /// The command stores access dates. Only readers of those dates wait for it; see
+        /// Like `onDemand`, for a command that stores access dates. Only readers of those dates wait for it; see
         /// ``Applier/areAccessDatesVisible``.
         case accessDates
+
+        /// Whether a pause in the entries commits the command, although no reader waits.
+        var isCommittedWhenIdle: Bool {
+            switch self {
+            case .onDemand, .deferred, .accessDates: false
+            case .batched, .polled, .beforeResponse, .withSync, .concurrentWithReads: true
+            }
+        }
     }
 
     let resource: String?

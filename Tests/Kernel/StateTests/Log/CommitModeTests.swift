@@ -3,6 +3,8 @@ import MemoryLog
 import Raft
 import Testing
 
+@testable import Secrets
+@testable import SecretsSupport
 @testable import State
 @testable import StateSupport
 
@@ -45,6 +47,38 @@ struct CommitModeTests {
         _ = await harness.propose(anchor(4))
         harness.log.close()
         #expect(try harness.machine.committedIndex() == 4)
+    }
+
+    private func newValue(_ number: UInt64) -> Mutation {
+        var mutation = LogHarness.mutation(number)
+        mutation.command = .putSecretValue(PutSecretValue(secret: .of("mine"), version: .of("v1", "x", in: "mine")))
+        return mutation
+    }
+
+    @Test("a new value that nobody reads is committed after a second, and not in the first pause")
+    func unreadValue() async throws {
+        let harness = try LogHarness(directory)
+        let start = ContinuousClock.now
+        _ = await harness.propose(newValue(1))
+        while harness.log.applier.visibleIndex == 0 { await harness.log.applier.waitForCommit(beyond: 0) }
+        #expect(.now - start >= CommitLimits.ageMax(entryCount: 1) - .milliseconds(10))
+        #expect(harness.log.applier.uncommittedCount == 0)
+        harness.log.close()
+    }
+
+    @Test("a new value is committed for its reader, and at the stop")
+    func readValue() async throws {
+        let harness = try LogHarness(directory)
+        let mutation = newValue(1)
+        _ = await harness.propose(mutation)
+        let resource = ResourceKey(account: mutation.account, name: "mine")
+        let isVisible = await withCheckedContinuation { continuation in
+            harness.log.applier.whenVisibleOrStalled(resource) { continuation.resume(returning: $0) }
+        }
+        #expect(try isVisible && harness.machine.committedIndex() == 1)
+        _ = await harness.propose(newValue(2))
+        harness.log.close()
+        #expect(try harness.machine.committedIndex() == 2)
     }
 
     @Test("a long poll requests a commit only for a polled change")

@@ -18,8 +18,8 @@ extension SecretCommand: StateCommand {
     package func effects(in schema: Schema) -> CommandEffects {
         let (permissionChange, commitMode): (CommandEffects.PermissionChange, CommandEffects.CommitMode) =
             switch self {
-            case .createSecret, .putSecretValue, .updateSecretVersionStage, .deleteSecret, .restoreSecret,
-                .purgeDeletedSecret:
+            case .putSecretValue: (.unchanged, .onDemand)
+            case .createSecret, .updateSecretVersionStage, .deleteSecret, .restoreSecret, .purgeDeletedSecret:
                 (.unchanged, .batched)
             case .updateSecret(let change): (change.type == nil ? .unchanged : .resourceAttributes, .batched)
             case .tagResource, .untagResource: (.resourceAttributes, .batched)
