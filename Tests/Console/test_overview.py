@@ -286,13 +286,12 @@ def test_rotation_is_one_line_in_the_recent_changes(window, fresh_node):
     rotated = sm.rotate_secret(SecretId="db", RotationLambdaARN=function, RotationRules=rules)["VersionId"]
     console = window(node).load().sign_in()
 
-    def wait_for_lines(*lines):
-        def are_shown():
-            console.go("overview")
-            shown = card(console, "Recent changes").locator(".sentence").all_text_contents()
-            return shown[: len(lines)] == list(lines)
+    def feed():
+        console.go("overview")
+        return card(console, "Recent changes").locator(".sentence").all_text_contents()
 
-        wait_for(are_shown, 30, f"the lines {lines}", every=0.5)
+    def wait_for_lines(*lines):
+        wait_for(lambda: feed()[: len(lines)] == list(lines), 30, f"the lines {lines}", every=0.5)
 
     earlier = ("root created the function new-token", "root created db")
     finish_rotation(node, function, steps=1)
@@ -308,6 +307,12 @@ def test_rotation_is_one_line_in_the_recent_changes(window, fresh_node):
         SecretId="db", VersionStage="AWSCURRENT", MoveToVersionId=first, RemoveFromVersionId=rotated
     )
     wait_for_lines("root took back a change of db", "root rotated db", *earlier)
+
+    # Nor is a value that somebody writes in the function's place.
+    pending = sm.rotate_secret(SecretId="db")["VersionId"]
+    sm.put_secret_value(SecretId="db", SecretString="mine", ClientRequestToken=pending, VersionStages=["AWSPENDING"])
+    functions.Invocation(node, function).end()
+    wait_for(lambda: "root stored a version of db" in feed(), 30, "the write", every=0.5)
 
 
 @LONG

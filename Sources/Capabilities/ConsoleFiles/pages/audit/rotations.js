@@ -13,6 +13,8 @@
  */
 
 const ROTATION_EVENT = /^(Test)?Rotation(Started|Succeeded|Failed|Abandoned)$/;
+/** A function runs in a role. The calls of users and of people are never taken for its steps. */
+const PROGRAM_SESSION = /:assumed-role\/(?!conclave-people\/)/;
 const ROLE_SETUP = ["CreateRole", "UpdateAssumeRolePolicy", "PutRolePolicy"];
 const SETUP_MILLISECONDS = 60_000;
 
@@ -37,8 +39,10 @@ function foldVersion(records) {
   const events = records.filter(isRotationEvent);
   if (!events.length) return records;
   const draft = records.find(
-    ({ eventName, requestParameters }) =>
-      eventName === "PutSecretValue" && String(requestParameters?.versionStages) === "AWSPENDING",
+    ({ eventName, requestParameters, userIdentity }) =>
+      eventName === "PutSecretValue" &&
+      String(requestParameters?.versionStages) === "AWSPENDING" &&
+      PROGRAM_SESSION.test(userIdentity.arn ?? ""),
   );
   const calls = records.filter(
     (record) => !isRotationEvent(record) && !(draft && record.userIdentity.arn === draft.userIdentity.arn),
