@@ -104,8 +104,10 @@ extension AnchorTrailCommand: StateCommand {
     /// Whether the command only advances the anchor, which the log keeps durable until the next commit.
     package var onlyAdvancesHead: Bool { clearedKeys.isEmpty && missingRange == nil }
     package func effects(in schema: Schema) -> CommandEffects {
-        CommandEffects(
-            resource: nil, otherResources: [], permissions: .unchanged, commit: onlyAdvancesHead ? .deferred : .batched)
+        // Every write is followed by an anchor that clears its pending record. Only a loss must be seen soon.
+        let commit: CommandEffects.CommitMode =
+            onlyAdvancesHead ? .deferred : missingRange == nil ? .onDemand : .batched
+        return CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: commit)
     }
     package var lowDiskExemption: Revocation? { nil }
     package var requiresConfirmedTime: Bool { true }
