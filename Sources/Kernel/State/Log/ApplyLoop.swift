@@ -30,6 +30,8 @@ struct ApplyLoop: ~Copyable {
     /// they share memory with the log.
     private var uncommittedEntries: [Applier.Entry] = []
     private var uncommittedByteCount = 0
+    /// The size limits of the open transaction.
+    private var limits = CommitLimits()
     /// When the first uncommitted entry was applied.
     private var uncommittedSince = ContinuousClock.now
     /// Whether an uncommitted entry is committed as soon as entries pause.
@@ -83,9 +85,7 @@ struct ApplyLoop: ~Copyable {
 
     /// When the open transaction is committed although nobody has asked for it.
     private var commitDeadline: ContinuousClock.Instant {
-        let ageMax =
-            isCommitDeferred ? CommitLimits.deferredAgeMax : CommitLimits.ageMax(entryCount: uncommittedEntries.count)
-        return uncommittedSince + ageMax
+        uncommittedSince + (isCommitDeferred ? CommitLimits.deferredAgeMax : CommitLimits.ageMax)
     }
 
     /// How long to wait for more entries before a commit, in milliseconds.
@@ -97,7 +97,7 @@ struct ApplyLoop: ~Copyable {
     }
 
     private var isTransactionFull: Bool {
-        CommitLimits.isFull(entryCount: uncommittedEntries.count, entryByteCount: uncommittedByteCount) {
+        limits.isFull(entryCount: uncommittedEntries.count, entryByteCount: uncommittedByteCount) {
             switch transaction {
             case .some(let txn): stateMachine.environment.rewrittenByteCount(in: txn)
             case .none: 0
@@ -196,6 +196,7 @@ struct ApplyLoop: ~Copyable {
         needsIdleCommit = false
         uncommittedEntries.removeAll(keepingCapacity: true)
         uncommittedByteCount = 0
+        limits = CommitLimits()
         applier.didCommit()
         applier.notifyProgress()
     }

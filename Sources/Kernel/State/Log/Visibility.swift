@@ -10,7 +10,7 @@ final class Visibility: Sendable {
     /// While there are watchers, ``CommandEffects/CommitMode/polled`` changes are committed at least this often.
     private static let watchInterval = Duration.milliseconds(50)
 
-    /// Must be a power of two. It is twice the number of entries in the largest transaction.
+    /// Must be a power of two. It is about ten times the number of entries in the largest transaction.
     private static let slotCount = 16_384
 
     private struct State {

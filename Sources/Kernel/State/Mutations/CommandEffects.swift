@@ -14,9 +14,9 @@ package struct CommandEffects: Equatable, Sendable {
     package enum CommitMode: Sendable {
         /// Committed as soon as entries pause, or when a reader waits. Tasks that only watch the state see it soon.
         case batched
-        /// Committed when a reader waits, and otherwise within a second. For frequent commands, which would each get a
-        /// commit of their own. Whatever must see such a change at once has to wait for it, as reads, watchers and
-        /// replicas do.
+        /// Committed when a reader waits, and otherwise after ``CommitLimits/ageMax``. For frequent commands, which
+        /// would each get a commit of their own. Whatever must see such a change at once has to wait for it, as reads,
+        /// watchers and replicas do.
         case onDemand
         /// No API call reads the command's changes, so it may stay uncommitted for seconds, unless a task waits for it.
         case deferred

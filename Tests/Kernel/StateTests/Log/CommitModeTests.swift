@@ -55,13 +55,13 @@ struct CommitModeTests {
         return mutation
     }
 
-    @Test("a new value that nobody reads is committed after a second, and not in the first pause")
+    @Test("a new value that nobody reads is committed after some seconds, and not in the first pause")
     func unreadValue() async throws {
         let harness = try LogHarness(directory)
         let start = ContinuousClock.now
         _ = await harness.propose(newValue(1))
         while harness.log.applier.visibleIndex == 0 { await harness.log.applier.waitForCommit(beyond: 0) }
-        #expect(.now - start >= CommitLimits.ageMax(entryCount: 1) - .milliseconds(10))
+        #expect(.now - start >= CommitLimits.ageMax - .milliseconds(10))
         #expect(harness.log.applier.uncommittedCount == 0)
         harness.log.close()
     }
