@@ -36,6 +36,9 @@ const DRAFT_LABELS = ["CONCLAVE_EDIT", "AWSPENDING"];
 /** Separates changes of the same time, to keep their order. */
 export const TICK_SECONDS = 0.00001;
 
+/** @type {(arn: string | undefined) => string | undefined} */
+const functionNameIn = (arn) => parseARN(arn).resource?.match(/^function:([\w-]+)/)?.[1];
+
 /** Follows which version is current, and notes each step that changes something. */
 class Replay {
   /** @type {Change[]} */ changes = [];
@@ -87,7 +90,7 @@ class Replay {
     if (!this.drafts.has(version)) return this.makeCurrent(version, { ...step, kind: "tookBack" });
     const [arn, starter] = [this.drafts.get(version), record && this.starters.get(version)];
     const isByWriter = record?.eventName === "RotationSucceeded" || record?.userIdentity.arn === arn;
-    const name = this.secret?.RotationLambdaARN?.split(":")[6];
+    const name = functionNameIn(this.secret?.RotationLambdaARN);
     if (starter && isByWriter && functionOf(arn, record?.awsRegion)) {
       return this.makeCurrent(version, { ...step, kind: "rotated", who: starter });
     }
@@ -172,11 +175,11 @@ class Replay {
     const isDraft = this.starters.has(id) || (labels.length > 0 && labels.every((each) => DRAFT_LABELS.includes(each)));
     const isMovedNext = next && moveIn(next).to === id && moveIn(next).from !== id;
     const isOld = this.previous && this.versions.indexOf(version) < this.versions.indexOf(this.previous);
-    const { region, resource } = parseARN(secret.RotationLambdaARN);
+    const [{ region }, name] = [parseARN(secret.RotationLambdaARN), functionNameIn(secret.RotationLambdaARN)];
     if (isMovedNext || (isDraft && !wasCurrent)) this.drafts.set(id, author);
     else if (!wasCurrent && isOld && !labels.length) this.makeCurrent(id, { ...step, kind: "stored" });
     else if (!wasCurrent) this.note({ ...step, kind: "stored" });
-    else if (resource && functionOf(author, region) === resource.split(":")[1]) {
+    else if (name && functionOf(author, region) === name) {
       this.makeCurrent(id, { ...step, kind: "rotated", who: "The cluster" });
     } else this.makeCurrent(id, { ...step, kind: author === UNDO_AUTHOR ? "undid" : "changed" });
   }
