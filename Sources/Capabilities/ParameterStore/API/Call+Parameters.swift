@@ -32,7 +32,7 @@ extension Call {
     > {
         // Add the resources before proposing, because the proposal carries the audit record.
         state.audit?.add { fields in
-            for id in command.parameterIDs { fields.add(.resource, id.arn(in: services.scope)) }
+            for id in command.parameterIDs { fields.addOnce(resource: id.arn(in: services.scope)) }
         }
         return try (view ?? state).propose(.parameters(command)).recover { error in
             throw error as? StateFailure == .log(.needsUpgrade) ? APIError.parametersNeedUpgrade : error

@@ -26,7 +26,9 @@ extension ParameterCommand: StateCommand {
 
     func effects(in schema: Schema) -> CommandEffects {
         let ids = parameterIDs
-        let commitMode: CommandEffects.CommitMode = if case .put = self { .onDemand } else { .batched }
+        // The next writer builds on the parameter's settings without waiting for a commit.
+        let commitMode: CommandEffects.CommitMode =
+            if case .put(let put) = self, put.previousSettings == put.settings { .onDemand } else { .batched }
         return CommandEffects(
             resource: ids.first?.name.path, otherResources: ids.dropFirst().map(\.resource),
             permissions: changesTags ? .resourceAttributes : .unchanged, commit: commitMode)

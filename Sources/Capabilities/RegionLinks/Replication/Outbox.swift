@@ -195,7 +195,7 @@ package struct Outbox: Sendable {
         let isCommitDue =
             sentCount > 0 || applier.uncommittedCount <= Self.lightLoadEntryCount
             || localCluster.runtime.now - lastCommit.at >= Self.commitDelayMax
-        // Audit anchors alone need no commit.
+        // Deferred commands alone need no commit.
         if isCommitDue, !applier.isEverythingVisible { await localCluster.handle.waitUntilVisible() }
         sentCount = 0
     }

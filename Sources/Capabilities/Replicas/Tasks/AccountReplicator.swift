@@ -27,7 +27,7 @@ package struct AccountReplicator: LeaderTask {
 
     /// Copies each pending secret once, so that a constantly changing secret cannot starve the others.
     private func runRound(with state: StateHandle, _ backoff: inout DeliveryBackoff) async throws {
-        // Audit anchors alone need no commit.
+        // Deferred commands alone need no commit.
         if !services.state.applier.isEverythingVisible { await state.waitUntilVisibleOrStalled() }
         var copies = try store.accountReplicas.pendingCopies(after: 0, skipping: backoff, limit: Self.batchSize)
         while let last = copies.last, !Task.isCancelled {

@@ -3,8 +3,8 @@ package import NIOCore
 package import State
 
 extension Call {
-    /// Runs a query on this node's state now, and again after state changes, until it returns a value. Under load it
-    /// sees a change up to four seconds late, unless the command is ``CommandEffects/CommitMode/polled``.
+    /// Runs a query on this node's state now, and again after state changes, until it returns a value. It may
+    /// see a change up to four seconds late, unless the command is ``CommandEffects/CommitMode/polled``.
     ///
     /// - Parameter cancelsOnDisconnect: Whether to stop waiting when the client disconnects.
     /// - Returns: The query's value, or nil if the deadline passes or the client disconnects.
