@@ -36,6 +36,7 @@ def test_pages_give_no_all_clear(window, tmp_path, request, fault):
 
     console = window(node).load().sign_in()
     console.assert_text("Recent changes", WARNING)
+    console.load("environments", "history", folders="db/").assert_text("created db", WARNING)
     for since in ("30d", "all"):
         console.load("audit", secret="db", since=since).assert_text("Export CSV", WARNING)
         console.press("Export CSV")

@@ -73,6 +73,7 @@ READERS = {
     "audit/search.js": "the Audit page and the Activity tab",
     "audit/records.js": "the Activity tab with only cloudtrail:LookupEvents",
     "audit/recent.js": "the home page",
+    "environments/history-feed.js": "an application's History tab",
     "secrets/activity.js": "names the maker of a version, or says that this is not on record",
 }
 
