@@ -12,7 +12,7 @@ from datetime import UTC, datetime
 import pytest
 from botocore.exceptions import ClientError
 
-from support.copies import command_output
+from support.copies import command_output, run
 from support.findings import wait_for_finding, warnings
 from support.marks import LONG
 from support.metrics import metrics
@@ -152,7 +152,10 @@ def test_advice_of_a_fenced_original_lists_its_last_writes_and_revocations(scene
 
     advice = wait_for_finding(original.start(), "cluster-superseded")["advice"]
     ((command, pattern),) = re.findall(r"'conclave ([^']+) \| grep (\S+)'", advice)
-    records = command_output(original, *command.replace("TIME", since).split()).splitlines()
+    search = run(original, *command.replace("TIME", since).split())
+    # The standby no longer answers the original, so the search says that it has only the original's records.
+    assert search.returncode == 2 and f"Records of region {AWAY} may be missing" in search.stderr
+    records = search.stdout.splitlines()
     writes = "\n".join(record for record in records if re.search(pattern, record))
     assert [name for name in ("late-secret", "late-parameter", key, root_key) if name not in writes] == []
     assert "GetSecretValue" not in writes and "CreateUser" not in writes
