@@ -112,7 +112,7 @@ struct RecoveryPlan {
         }
         return summary + witnessText + """
 
-            If the other voters are lost for good: run this on every survivor, and choose the one with the highest term, then the highest index.
+            If the other voters are lost for good, run this command on every survivor. Choose the survivor with the highest term, then the highest index.
             You may lose writes that were confirmed but are stored only on the lost nodes. Writes after entry \(survey.commit) that were never \
             confirmed may appear.
             \(nextStep == .offerRestore ? "To go on without the backup's changes" : "To make this node the only member"), add --accept-data-loss, without --dry-run. Nothing was changed yet.

@@ -18,26 +18,29 @@ extension ResumePlan {
                 text += "The original wrote to the backup at \(time), after that start, and is probably running. "
                 text += "Do not go on: stop this clone instead.\n"
             } else {
-                text += "If its machines were reverted, the original is gone. If they are clones, it may still run.\n"
+                text += "If its machines were reverted, the original is gone. "
+                text += "If they are clones, the original may still run.\n"
             }
             if isContested == true { text += "Another cluster with this identity was seen running.\n" }
-            text += "If this is the original, and a clone ran while it was down or cut off, the newer changes are "
-            text += "the clone's: stop it, discard them with --keep-restored, and do not restore its backup.\n"
+            text += "A clone that ran while this cluster was down or cut off may have made the newer changes. In that "
+            text +=
+                "case, stop the clone, pass --keep-restored to discard its changes, and do not restore its backup.\n"
         }
         if isReverted == true, regions.contains(where: { $0.state == .unreachable }) {
             text += "The values and revocations of a region that does not answer stay missing here.\n"
         }
         if overrulesRecovery == true {
-            text += "This cluster will take its place back from the one that 'conclave cluster recover' made. That "
-            text += "one's writes and revocations are LOST here, unless this plan lists them as taken from a region. "
-            text += "Save a snapshot of it, and stop all its nodes first: otherwise both serve clients.\n"
+            text += "This cluster will take its place back from the one that 'conclave cluster recover' made. "
+            text += "The recovered cluster's writes and revocations are LOST here, unless this plan takes them from a "
+            text += "region. First save a snapshot of the recovered cluster, and stop all its nodes: "
+            text += "otherwise both serve clients.\n"
         } else if isCopy {
             text +=
                 isRecovered == true
                 ? "Go on only if the other old nodes are gone, stopped or superseded: "
                 : "This cluster will take the place of the original. Go on only if that is gone for good: "
             text += "otherwise both change the same passwords.\n"
-            if !regions.isEmpty { text += "A region that still reaches the original will refuse this.\n" }
+            if !regions.isEmpty { text += "A region that still reaches the original will refuse the resume.\n" }
         }
         if let rejectedBy { text += "Region \(rejectedBy) last reported another cluster in this place.\n" }
         text += regions.map { $0.text(isReverted: isReverted == true) }.joined() + (newerBackup?.text ?? "")
@@ -48,8 +51,8 @@ extension ResumePlan {
         if givesUpBackup == true { text += "If you go on, this cluster stops trying to compare that backup.\n" }
         if let foreignSeries {
             text += "The backup series \(foreignSeries) has files that this cluster has not written, and is not "
-            text +=
-                "compared. Unless they are a clone's, its values and revocations are NOT taken: restore it instead.\n"
+            text += "compared. Its values and revocations are NOT taken. "
+            text += "Unless a clone wrote those files, restore that series instead.\n"
         }
         if hasUncomparedKeys == true {
             text += "KMS keys are not compared. If one was disabled or restricted in the lost period, repeat that "
@@ -177,20 +180,21 @@ extension ResumePlan.PausedRegion {
     private var takenText: String {
         guard !taken.isEmpty else { return "" }
         let createsSecrets = taken.contains { $0.type == "secret" && $0.change == .created }
-        return "This cluster takes these newer changes from it, unless you pass --keep-restored:\n"
+        return "This cluster takes these newer changes from \(region), unless you pass --keep-restored:\n"
             + taken.map { "  \($0.text)\n" }.joined()
-            + (createsSecrets ? "A created secret gets the default KMS key if its replica has that.\n" : "")
+            + (createsSecrets ? "A created secret gets the default KMS key if its replica uses the default key.\n" : "")
     }
 
     private func lostText(isReverted: Bool) -> String {
         guard !lost.isEmpty else { return "" }
         let alternative = isReverted ? "" : ", or restore again and resume before anything is written"
-        return "These changes of \(region) are NOT taken. Its values stay there as versions: read one by its id, with "
+        return "These changes of \(region) are NOT taken. The values stay there as versions: read one with "
             + "'conclave secret get --version-id'.\n"
             + lost.text(itemsMax: .max) + """
-                'deleted' means that only this cluster has it: keep it if it was created here. \
-                Final deletions are never taken. Nor is an item that was also \
-                changed here, or any identity of an account whose identities were. Repeat those changes here\(alternative).
+                'deleted' marks an item that only this cluster has: keep the item if it was created here. \
+                A resume never takes a final deletion, or an item that was also changed here. \
+                If an identity was changed here, the resume takes no identity of that account. \
+                Repeat those changes here\(alternative).
 
                 """
     }

@@ -27,7 +27,7 @@ struct ClockJumpPlan: Codable, Sendable {
     var fingerprint: [UInt8] { Array(([distance] + overdue.map(\.arn)).joined(separator: "\n").utf8) }
 
     var text: String {
-        "The clocks have jumped \(distance), and show \(time). If that is wrong, set them instead.\n"
+        "The clocks have jumped \(distance), and show \(time). If that time is wrong, set the clocks instead.\n"
             + "Audit files, backups and other records will be pruned by that time.\n"
             + (overdue.isEmpty ? "No scheduled deletion is due.\n" : "These are due, and will be deleted for good:\n")
             + overdue.map { "  \($0.arn)\n" }.joined()

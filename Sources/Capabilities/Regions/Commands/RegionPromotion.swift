@@ -72,7 +72,8 @@ struct RegionPromotion: RegionPlan, Sendable {
             "Promotion \(number): this region \(isPromoted ? "has taken" : "will take") over \(secrets) from region \(region)."
         ]
         if movesHome {
-            lines.append("It \(isPromoted ? "is" : "will be") home to the accounts, and shares all that it has.")
+            lines.append(
+                "This region \(isPromoted ? "is" : "will be") home to the accounts, and shares its own accounts too.")
         }
         lines += followers.map {
             "Region \($0) will follow this one: labels, tags and policies there become as they are here."
@@ -81,7 +82,7 @@ struct RegionPromotion: RegionPlan, Sendable {
             "Region \($0) follows \(region) too, and will not follow this one: the two are not paired."
         }
         lines += (expiredParameters ?? []).map {
-            "\($0) has expired, and is deleted once this region is its primary. Read it before, if you need it."
+            "\($0) has expired, and is deleted once this region is its primary. If you need its value, read it first."
         }
         lines += (orphans ?? []).map { "\($0) has no primary in \(region) any more, and is taken over too." }
         if let adoptedRules, !adoptedRules.isEmpty {
@@ -92,14 +93,15 @@ struct RegionPromotion: RegionPlan, Sendable {
                     "New secrets and parameters will replicate to \(region), by its rule for \(names) in \(accounts)."
             }
             lines.append(
-                "This region's own existing ones are not copied until you add the rule with 'conclave region standby add \(region)'."
+                "Secrets and parameters that only this region has now are not copied until you add the rule with 'conclave region standby add \(region)'."
             )
         }
         if replicas > 0, nextSteps == nil || leavesRotationsDormant != true {
             lines.append(
                 leavesRotationsDormant == true
                     ? "After the promotion, these secrets do not rotate until you run 'conclave rotation resume' here."
-                    : "A promotion switches the rotation of these secrets off. RotateSecret here switches it on.")
+                    : "A promotion switches the rotation of these secrets off. To switch it on again, call RotateSecret here."
+            )
         }
         if !isPromoted {
             lines.append("Changes that have not arrived here are lost.")
@@ -110,7 +112,7 @@ struct RegionPromotion: RegionPlan, Sendable {
         }
         if isStandby == true {
             lines.append(
-                "Once \(region) learns of the promotion, it fails /health and answers 503 for what it has lost, until you run 'conclave region rejoin' there."
+                "Once \(region) learns of the promotion, it fails /health and answers 503 for the items that were taken over, until you run 'conclave region rejoin' there."
             )
         }
         lines += (warnings ?? []).map { "Warning: \($0.asOneLine)" }

@@ -177,13 +177,13 @@ struct RegionRejoin: RegionPlan, Sendable {
         }
         let historyText =
             keepsHistory == true
-            ? "Their versions stay here, without labels. Those under REMOVED may have to make room: a secret has at most 100."
+            ? "Their versions stay here, without labels. The versions under REMOVED may be deleted, since a secret has at most 100."
             : "Their history is not kept: every version is removed here, unless region \(region) has a label on it."
         return table + """
             Region \(region) has taken over \(secretCountText). They are kept here as they were, and cannot be changed.
-            When they follow region \(region), they get its values, labels, tags and policies.
+            After the rejoin, they get the values, labels, tags and policies of region \(region).
             \(historyText)
-            To keep one as a secret of its own, call StopReplicationToReplica on it before.
+            To keep a secret independent of \(region), call StopReplicationToReplica on it before you rejoin.
 
             """ + parametersText + accountsText
     }
@@ -197,10 +197,10 @@ struct RegionRejoin: RegionPlan, Sendable {
         let fate =
             keepsHistory == true
             ? "stays in 'conclave region replaced list' for \(ReplacedParameter.divergedRecoveryWindowDays) days"
-            : "loses them"
+            : "loses those versions"
         return "\n" + TextTable.text(["ACCOUNT", "PARAMETER", "NEVER ARRIVED"], rows) + """
-            Parameters get the versions of region \(region). One with versions that never arrived \(fate).
-            To keep one as a parameter of its own, run 'conclave region standby detach' before.
+            Parameters get the versions of region \(region). A parameter with versions that never arrived \(fate).
+            To keep a parameter independent of \(region), run 'conclave region standby detach' before you rejoin.
 
             """
     }

@@ -28,8 +28,8 @@ extension Finding {
         }
         if !isRecovered {
             sentences.append(
-                "Only if the newer changes are from a clone that ran while this cluster was down or cut off: stop the "
-                    + "clone, and discard them by resuming with --keep-restored.")
+                "A clone that ran while this cluster was down or cut off may have made the newer changes. Only in that "
+                    + "case, stop the clone, and discard its changes by resuming with --keep-restored.")
         }
         return [
             Finding(
