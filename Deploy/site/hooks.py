@@ -18,6 +18,8 @@ from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files, InclusionLevel
 
 INDEX = "docs/README.md"
+CONCEPTS = "docs/concepts.md"
+TERMS_HEADING = "## Terms of other products\n"
 LINK = re.compile(r"\[([^\]]*)\]\((?!\w+:)([^)#\s]+)[^)]*\)")
 
 # The entries of MkDocs's `nav` setting: each maps a title to a page, or to further entries.
@@ -78,6 +80,18 @@ def github_anchor(heading: str, separator: str) -> str:
     return re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", separator)
 
 
+def other_products_terms(root: Path) -> dict[str, str]:
+    """Maps each term in the first column of the table of other products' terms to the address of its row's first link."""
+    text = (root / CONCEPTS).read_text() if (root / CONCEPTS).is_file() else ""
+    table = text.partition(TERMS_HEADING)[2].partition("\n## ")[0]
+    addresses = {}
+    for terms, path, anchor in re.findall(r"^\| (.+?) \|.*?\]\(([^)#]+)(#[^)]+)?\)", table, flags=re.MULTILINE):
+        page = posixpath.normpath(posixpath.join(posixpath.dirname(CONCEPTS), path))
+        address = re.sub(r"README\.md$", "index.md", page).removesuffix(".md") + ".html" + anchor
+        addresses.update(dict.fromkeys(terms.split(", "), address))
+    return addresses
+
+
 def on_config(config: MkDocsConfig) -> None:
     config.nav = navigation(Path(config.docs_dir).parent)
     config.mdx_configs["toc"] = {"slugify": github_anchor, "anchorlink": True}
@@ -105,14 +119,19 @@ def on_post_build(config: MkDocsConfig) -> None:
     """Turns the search index into a script, since a page at a file:// address may not fetch JSON."""
     index = Path(config.site_dir, "search/search_index.json")
     entries = json.loads(index.read_text())["docs"]
+    terms = other_products_terms(Path(config.docs_dir).parent)
     sections = []
     page_titles: dict[str, str] = {}
     # An entry without an anchor repeats the text of all sections of its page.
     for entry in (entry for entry in entries if "#" in entry["location"]):
         title = html.unescape(entry["title"])
-        page = page_titles.setdefault(entry["location"].partition("#")[0], title)
+        file = entry["location"].partition("#")[0]
+        # A link without an anchor leads to the page's first section.
+        addresses = {entry["location"]} if file in page_titles else {entry["location"], file}
+        aliases = [term for term, address in terms.items() if address in addresses]
+        page = page_titles.setdefault(file, title)
         # MkDocs puts a space after every link and code span.
         text = re.sub(r" +(?=[.,;:](\s|$))", "", entry["text"])
-        sections.append({"location": entry["location"], "page": page, "title": title, "text": text})
+        sections.append({"location": entry["location"], "page": page, "title": title, "text": text, "aliases": aliases})
     index.with_name("sections.js").write_text(f"globalThis.sections = {json.dumps(sections)};\n")
     index.unlink()

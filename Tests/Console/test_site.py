@@ -64,7 +64,9 @@ def test_search_leads_to_the_section(page, site):
         "rotate application password": "docs/use/rotation-guide.html",
         "github actions": "docs/use/ci.html#github-actions",
         "add a CI job": "docs/use/ci.html",
-        "failover": "docs/run/standby.html#fail-over",
+        "sign a release in CI": "docs/use/signing.html#let-a-pipeline-sign",
+        ".env to production": "docs/use/rotation-guide.html",
+        "failover": "docs/run/failover.html#fail-over",
         "who-can": "docs/reference/commands/access.html#conclave-access-who-can",
         "--restart-jitter": "docs/use/run.html#restart-on-a-change",
         "LD_PRELOAD NODE_OPTIONS": "docs/reference/protected-variables.html",
@@ -78,6 +80,56 @@ def test_search_leads_to_the_section(page, site):
     field.fill("why is a call refused")
     results.first.click()
     expect(page.get_by_role("heading", name="Why is this refused?")).to_be_in_viewport()
+
+
+# Words that users of Vault, Doppler, Infisical and AWS search for, by the section that must be the first hit.
+RIVALS_WORDS = {
+    "use/access.html#give-an-application-a-key": [
+        "service token",
+        "Create a service token",
+        "AppRole",
+        "machine identity",
+    ],
+    "use/access.html#accounts": ["namespace", "vault namespaces"],
+    "use/environments.html#the-layout": ["config", "doppler config", "project"],
+    "use/secrets.html#rename": ["rename", "rename a secret"],
+    "use/secrets.html#go-back-to-an-earlier-version": ["rollback", "staging label"],
+    "use/personal-logins.html": ["dynamic secret", "dynamic secrets"],
+    "use/databases.html": ["static role"],
+    "use/requests.html": ["lease", "control group"],
+    "use/kms.html": ["transit"],
+    "use/pods.html": ["agent injector", "IRSA"],
+    "use/run.html#map-variables": ["secret reference"],
+    "use/changes.html": ["secret sync"],
+    "run/seals.html": ["unseal", "auto-unseal"],
+    "run/audit.html": ["audit device", "CloudTrail"],
+    "run/standby.html": ["DR replication"],
+}
+
+
+def test_search_for_another_products_term_leads_to_ours(page, site):
+    page.goto((site / "docs/concepts.html").as_uri())
+    rows = page.locator("#terms-of-other-products ~ table tbody tr").evaluate_all(
+        "rows => rows.map(row => [row.cells[0].textContent, row.querySelector('a').href])"
+    )
+    expected = [(term, address) for terms, address in rows for term in terms.split(", ")]
+    assert len(expected) > 50
+    expected += [(word, f"{site.as_uri()}/docs/{target}") for target, words in RIVALS_WORDS.items() for word in words]
+
+    page.goto((site / "search.html").as_uri())
+    field = page.get_by_role("searchbox", name="Search the manual")
+    first = page.locator("#results li").first
+    misses = {}
+    for query, address in expected:
+        field.fill(query)
+        if not (found := first.locator("a").evaluate("link => link.href")).startswith(address):
+            misses[query] = found
+    assert misses == {}
+
+    field.fill("transit")
+    expect(first).to_contain_text("Closest to transit: ")
+    field.fill("namespace of a pod")
+    expect(first).not_to_contain_text("Closest to")
 
 
 def test_menu_follows_the_index_and_pages_are_accessible(page, site):

@@ -1,13 +1,14 @@
 // Searches the manual's sections in the browser, with the lunr library that MkDocs provides.
 
-/** @typedef {{location: string, page: string, title: string, text: string}} Section */
-/** @typedef {{ref: string, matchData: {metadata: Record<string, object>}}} Match */
+/** @typedef {{location: string, page: string, title: string, text: string, aliases: string[]}} Section */
+/** @typedef {{ref: string, matchData: {metadata: Record<string, object>}, alias?: string}} Match */
 /** @type {{lunr: any, sections: Section[]}} */
 const { lunr, sections } = /** @type {any} */ (globalThis);
 
 const RESULTS_SHOWN = 30;
 const EXCERPT_LENGTH = 240;
 const FILLERS = new Set(["a", "an", "the", "how", "do", "i", "to", "my"]);
+const PRODUCTS = new Set(["aws", "doppler", "hashicorp", "infisical", "openbao", "vault"]);
 
 /** Returns a section's weight: guides come first, and the pages for developers last. @param {Section} section */
 function weight({ location }) {
@@ -36,20 +37,49 @@ function buildIndex() {
   return builder.build();
 }
 
+/** @param {string} word */
+function stem(word) {
+  return String(lunr.stemmer(new lunr.Token(word.toLowerCase())));
+}
+
+/** Returns the words of a text, without the fillers unless it has nothing else. @param {string} text */
+function meaningfulWords(text) {
+  /** @type {string[]} */
+  const typed = text.toLowerCase().match(/\w+/g) ?? [];
+  const meaningful = typed.filter((word) => !FILLERS.has(word));
+  return meaningful.length > 0 ? meaningful : typed;
+}
+
 /**
- * Returns the sections that have all words of the query, followed by those that have some.
+ * Whether a query asks for another product's term. A term of one word, such as "config", has other meanings in a longer
+ * query, so only a product's name may stand beside it.
+ * @param {string[]} words
+ * @param {string} alias
+ */
+function asksFor(words, alias) {
+  const wanted = meaningfulWords(alias).map(stem);
+  if (!wanted.every((part) => words.map(stem).includes(part))) return false;
+  return wanted.length > 1 || words.filter((word) => !PRODUCTS.has(word)).length === 1;
+}
+
+/**
+ * Returns the sections that stand for another product's term in the query, then those that have all its words, and then
+ * those that have some.
  * @param {string} query
  * @returns {Match[]}
  */
 function search(query) {
-  const typed = query.toLowerCase().match(/\w+/g) ?? [];
-  const meaningful = typed.filter((word) => !FILLERS.has(word));
-  const words = meaningful.length > 0 ? meaningful : typed;
+  const words = meaningfulWords(query);
+  const byAlias = sections.flatMap(({ aliases }, id) => {
+    const alias = aliases.find((term) => asksFor(words, term));
+    return alias ? [{ ref: String(id), matchData: { metadata: {} }, alias }] : [];
+  });
   /** @type {(presence: number) => Match[]} */
   const find = (presence) => index.query((/** @type {any} */ terms) => terms.term(words, { presence }));
-  const complete = find(lunr.Query.presence.REQUIRED);
-  const found = new Set(complete.map(({ ref }) => ref));
-  return [...complete, ...find(lunr.Query.presence.OPTIONAL).filter(({ ref }) => !found.has(ref))];
+  const found = new Set();
+  return [...byAlias, ...find(lunr.Query.presence.REQUIRED), ...find(lunr.Query.presence.OPTIONAL)].filter(
+    ({ ref }) => !found.has(ref) && found.add(ref),
+  );
 }
 
 /**
@@ -59,8 +89,8 @@ function search(query) {
  */
 function excerpt(text, stems) {
   const parts = text.split(/(\w+)/);
-  const stemsOfParts = parts.map((part) => String(lunr.stemmer(new lunr.Token(part.toLowerCase()))));
-  const [longest] = stems.filter((stem) => stemsOfParts.includes(stem)).sort((a, b) => b.length - a.length);
+  const stemsOfParts = parts.map(stem);
+  const [longest] = stems.filter((each) => stemsOfParts.includes(each)).sort((a, b) => b.length - a.length);
   const start = Math.max(0, stemsOfParts.indexOf(longest) - 16);
   const paragraph = document.createElement("p");
   if (start > 0) paragraph.append("… ");
@@ -84,11 +114,13 @@ function element(tag, properties = {}) {
 }
 
 /** @param {Match} match */
-function result({ ref, matchData }) {
+function result({ ref, matchData, alias }) {
   const { location, page, title, text } = sections[Number(ref)];
   const item = element("li");
   const link = element("a", { href: location, textContent: title === page ? page : `${page} › ${title}` });
-  item.append(link, excerpt(text, Object.keys(matchData.metadata)));
+  const paragraph = excerpt(text, Object.keys(matchData.metadata));
+  if (alias) paragraph.prepend("Closest to ", element("mark", { textContent: alias }), ": ");
+  item.append(link, paragraph);
   return item;
 }
 

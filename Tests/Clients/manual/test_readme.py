@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -11,8 +12,9 @@ from pathlib import Path
 
 import pytest
 
+from harness.__main__ import arguments as chaos_arguments
 from support.databases import Database, PostgreSQL, running_database
-from support.manual import Terminal, page_blocks
+from support.manual import Terminal, blocks, page_blocks
 from support.node import REPOSITORY, executable
 from support.sandbox import require_sandbox
 from support.transcripts import Step, check, checks_transcripts, steps, unchecked_steps
@@ -55,7 +57,34 @@ def checkout(tmp_path: Path, dev_ports: None) -> Iterator[Terminal]:
 def database() -> Iterator[Database]:
     with running_database(PostgreSQL) as server:
         server.add(server.login("app").with_changes(password="s3cret"))
+        server.set_password(server.administrator.with_changes(password="k33per"))
         yield server
+
+
+def follow_rotation(checkout: Terminal, database: Database, start: str, rotate: str) -> None:
+    """Runs the README's two blocks on rotation, with an `./app` that logs in once and prints its user."""
+    app, log = checkout.directory / "app", checkout.directory / "app.log"
+    app.write_text('#!/bin/sh\npsql "$DATABASE_URL" -Atc "SELECT session_user"\nexec sleep 600\n')
+    app.chmod(0o755)
+
+    def logins() -> list[str]:
+        return [line for line in log.read_text().splitlines() if not line.startswith("conclave run: ")]
+
+    # The only deviation from the README: the test's PostgreSQL server listens on another port.
+    assert start.count(":5432") == 2
+    start = start.replace(":5432", f":{database.port}")
+    pid = checkout.run(f"{{\n{start}}} >{log.name} 2>&1\necho $!").strip()
+    try:
+        wait_for(lambda: "app" in logins(), SECONDS, "the first login")
+        assert "Rotated dev/shop/DATABASE_URL" in checkout.run(rotate)
+        wait_for(lambda: logins()[-1] != "app", SECONDS, "the login after the restart")
+        assert logins()[-2:] == ["app", "app_clone"]
+        first_login = database.login("app").with_changes(password="s3cret")
+        assert database.accepts(first_login)
+        checkout.run(rotate)
+        assert not database.accepts(first_login)
+    finally:
+        checkout.run(f"kill {pid}")
 
 
 @pytest.mark.timeout(600)
@@ -63,7 +92,7 @@ def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Datab
     require_sandbox()
     printed = page_blocks("README.md")
     # The package and chart blocks are skipped here: Tests/Deploy and Tests/Kubernetes run them.
-    start, _package, _chart, first_use, aws_clients, audit_search, rotate, application, crash, regions, stop = printed
+    start, _package, _chart, first_use, aws_clients, audit_search, *rotation, crash, regions, stop, _chaos = printed
 
     up, tests = start.splitlines()
     assert tests.startswith("./Tests/run ")
@@ -71,18 +100,19 @@ def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Datab
     assert next_steps.endswith("conclave status\n")
     # Run these in a subshell, so that the README's later commands must set the variables themselves.
     assert re.search("Hello from Conclave.*something to hide", checkout.run(f"({next_steps})"), flags=re.S)
-    assert checkout.run(first_use).endswith("\ns3crets3cret\n")
-    read = checkout.run(aws_clients)
-    assert '"SecretString": "s3cret"' in read and read.endswith("\ns3cret\n")
-    assert "GetSecretValue" in checkout.run(audit_search)
+    assert checkout.run(first_use).endswith("\n2 created.\nk-4711\n")
+    assert not (checkout.directory / "shop.env").exists()
+    cli, python = aws_clients.splitlines()
+    assert json.loads(checkout.run(cli))["SecretString"] == "k-4711"
+    assert checkout.run(python) == "k-4711\n"
+    audit = checkout.run(audit_search)
+    assert re.search(r":user/shop .* BatchGetSecretValue +ok", audit) and re.search(
+        r":root .* GetSecretValue +ok", audit
+    )
 
-    # The only deviation from the README: the test's PostgreSQL server listens on another port.
-    assert rotate.count(":5432") == 1
-    checkout.run(rotate.replace(":5432", f":{database.port}"))
-    assert not database.accepts(database.login("app").with_changes(password="s3cret"))
-    assert " app\n" in checkout.run(application)
+    follow_rotation(checkout, database, *rotation)
 
-    assert "s3cret" in checkout.run(crash)
+    assert "k-4711" in checkout.run(crash)
 
     # A replica may arrive a moment after its primary is created.
     *replicate, read = regions.splitlines()
@@ -92,6 +122,14 @@ def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Datab
 
     checkout.run(stop)
     assert not (checkout.directory / ".conclave").exists()
+
+
+def test_the_readmes_chaos_command_has_valid_options(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The run itself takes minutes, and Tests/Chaos makes it."""
+    (command,) = blocks("README.md", "How it is tested")
+    monkeypatch.setattr(sys, "argv", shlex.split(command))
+    options = chaos_arguments()
+    assert sys.argv[0] == "./Cluster/chaos" and (options.seconds, options.regions) == (120, 1)
 
 
 @pytest.mark.timeout(600)
