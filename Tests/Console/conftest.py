@@ -6,11 +6,12 @@ import pytest
 from browser import Console, chromium
 
 from support.audit import AUDITED
-from support.cluster import Cluster
+from support.grants import node_with_sign_in, put_grant
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave
-from support.regions import Regions
+from support.running import running_cluster, running_node, running_regions
+from support.sign_in import MockProvider
 
 
 @pytest.fixture(scope="session")
@@ -21,23 +22,18 @@ def browser():
 
 @pytest.fixture(scope="session")
 def cluster(tmp_path_factory):
-    cluster = Cluster(tmp_path_factory.mktemp("cluster"), options=AUDITED)
-    try:
-        cluster.start()
+    with running_cluster(tmp_path_factory.mktemp("cluster"), options=AUDITED) as cluster:
         # Only callers in the cluster's account see node findings, and without them the console never reports a healthy
         # cluster.
         assert conclave("cluster", "account", "set", ACCOUNT, "--data-dir", cluster.nodes[0].data).returncode == 0
         yield cluster
-    finally:
-        cluster.end()
 
 
 @pytest.fixture(scope="session")
 def regions(tmp_path_factory):
     """Two regions with one node each and no audit trail."""
-    regions = Regions(tmp_path_factory.mktemp("regions"), options=("--audit", "false"))
-    yield regions
-    regions.end()
+    with running_regions(tmp_path_factory.mktemp("regions"), options=("--audit", "false")) as regions:
+        yield regions
 
 
 @pytest.fixture(scope="session")
@@ -73,6 +69,13 @@ def fresh_node(tmp_path, request):
     request.addfinalizer(node.end)
     node.init()
     return node.start()
+
+
+@pytest.fixture(scope="module")
+def rotation_node(tmp_path_factory):
+    """A separate node, because failing rotations and runners affect a whole account and would disturb `cluster`."""
+    with running_node(tmp_path_factory.mktemp("rotations")) as node:
+        yield node
 
 
 @pytest.fixture
@@ -129,3 +132,24 @@ def reader(node, iam):
         return iam.create_access_key(UserName=name)["AccessKey"]
 
     return make
+
+
+@pytest.fixture(scope="module")
+def provider(tmp_path_factory):
+    with MockProvider(tmp_path_factory.mktemp("provider")) as provider:
+        yield provider
+
+
+@pytest.fixture
+def teams(tmp_path_factory):
+    with (
+        MockProvider(tmp_path_factory.mktemp("provider")) as provider,
+        node_with_sign_in(tmp_path_factory.mktemp("teams"), provider) as node,
+    ):
+        for name, team in ("ben", "shop"), ("eve", "support"):
+            provider.add_person(name, email=f"{name}@example.org", email_verified=True, groups=[team])
+        for folder in "shop/dev/", "shop/staging/":
+            put_grant(node, Team="shop", Right="write", Pattern=f"{folder}*")
+        put_grant(node, Team="shop", Pattern="shop/prod/*", Approvers="platform")
+        put_grant(node, Team="support", Pattern="shop/dev/*")
+        yield node, provider

@@ -2,25 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager
-from pathlib import Path
-
 from support.functions import Invocation, register
 from support.node import Node, new_value
-
-
-@contextmanager
-def own_node(directory: Path) -> Iterator[Node]:
-    """Runs a separate node, because failing rotations and runners affect a whole account and would disturb the shared
-    cluster.
-    """
-    node = Node(directory)
-    try:
-        node.init()
-        yield node.start()
-    finally:
-        node.end()
 
 
 def begin_rotation(node: Node, secret: str, function: str | None = None, expression: str = "rate(30 days)") -> str:

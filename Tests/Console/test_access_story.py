@@ -10,7 +10,6 @@ from looks import check_accessibility
 from playwright.sync_api import expect
 
 from support.audit import AUDITED
-from support.cluster import Cluster
 from support.databases import Login, PostgreSQL, running_database
 from support.functions import command
 from support.laptop import Laptop
@@ -18,6 +17,7 @@ from support.marks import LONG
 from support.node import executable
 from support.notifications import running_receiver
 from support.runner import running_runner
+from support.running import running_cluster
 from support.sign_in import Browser, MockProvider, enable
 from support.waiting import wait_for
 
@@ -28,31 +28,28 @@ AWS = Path(sys.executable).with_name("aws")
 
 
 @pytest.fixture(scope="module")
-def own_cluster(tmp_path_factory):
+def story_cluster(tmp_path_factory):
     """A separate cluster, since a runner and a receiver would affect other tests."""
-    cluster = Cluster(tmp_path_factory.mktemp("story"), options=AUDITED)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.end()
+    with running_cluster(tmp_path_factory.mktemp("story"), options=AUDITED) as cluster:
+        yield cluster
 
 
 @pytest.fixture
-def provider(own_cluster, tmp_path):
+def provider(story_cluster, tmp_path):
     with MockProvider(tmp_path) as provider:
         for sub, group in ("dana", "developers"), ("lee", "leads"):
             provider.add_person(sub, email=f"{sub}@example.org", email_verified=True, groups=[group])
-        enable(own_cluster.nodes[0], provider)
+        enable(story_cluster.nodes[0], provider)
         yield provider
 
 
 @pytest.fixture
-def database(own_cluster, tmp_path):
+def database(story_cluster, tmp_path):
     """PostgreSQL, with a login that the secret holds and that Conclave can rotate."""
-    node = own_cluster.nodes[0]
+    node = story_cluster.nodes[0]
     with (
         running_database(PostgreSQL) as database,
-        running_runner(own_cluster, tmp_path, "--trust-file", database.authority.file),
+        running_runner(story_cluster, tmp_path, "--trust-file", database.authority.file),
     ):
         node.client().create_secret(Name=SECRET, SecretString=json.dumps(database.new_user()))
         rotated = command(node, "secret", "rotate", SECRET, "--every", "30d")
@@ -61,9 +58,9 @@ def database(own_cluster, tmp_path):
 
 
 @pytest.fixture
-def receiver(own_cluster, tmp_path):
+def receiver(story_cluster, tmp_path):
     with running_receiver(tmp_path / "receiver") as receiver:
-        receiver.add_to(own_cluster.nodes[0], kind="slack")
+        receiver.add_to(story_cluster.nodes[0], kind="slack")
         yield receiver
 
 
@@ -82,9 +79,9 @@ def link_in_message(receiver):
 @LONG
 @pytest.mark.timeout(600)
 def test_approved_access_ends_and_its_password_stops_working(
-    window, own_cluster, provider, database, receiver, tmp_path
+    window, story_cluster, provider, database, receiver, tmp_path
 ):
-    node = own_cluster.nodes[0]
+    node = story_cluster.nodes[0]
     terms = ("--approvers", "leads", "--max-duration", "1m", "--rotate-after")
     granted = command(node, "access", "grant", "--team", "developers", "--read", "prod/*", *terms)
     assert granted.returncode == 0, granted.stderr
@@ -108,14 +105,14 @@ def test_approved_access_ends_and_its_password_stops_working(
     lee.assert_text("The request is approved")
 
     # The session that was refused reads the password, and the database accepts it.
-    read = read_with_aws_cli(laptop, own_cluster.nodes[1])
+    read = read_with_aws_cli(laptop, story_cluster.nodes[1])
     assert read.returncode == 0, read.stderr
     login = Login(json.loads(read.stdout))
     assert database.accepts(login)
 
     # The time ends.
     expect(dana.active_area).to_contain_text("Expired", timeout=120_000)
-    for each in own_cluster.nodes:
+    for each in story_cluster.nodes:
         assert "AccessDenied" in read_with_aws_cli(laptop, each).stderr
     expect(dana.active_area.get_by_role("status").first).to_contain_text("Rotated", timeout=120_000)
     check_accessibility(dana, "request-rotated")

@@ -10,9 +10,8 @@ from support.identities import document
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_value
 from support.operator import conclave
-from support.regions import AWAY, HOME, Regions
+from support.regions import AWAY, HOME, Regions, share_accounts
 from support.snapshots import schedule
-from support.standby import share_accounts
 
 MARKUP = "<img src=x onerror=alert(1)>"
 

@@ -5,12 +5,12 @@ from playwright.sync_api import expect
 
 from harness.network import free_ports
 from support.audit import AUDITED
-from support.cluster import Cluster
 from support.example import example_application
 from support.grants import put_grant
 from support.marks import LONG
 from support.node import plain_environment
 from support.runner import running_runner
+from support.running import running_cluster
 from support.sign_in import MockProvider, enable
 from support.waiting import wait_for
 
@@ -19,11 +19,8 @@ pytestmark = [LONG, pytest.mark.about("rotation", "launcher")]
 
 @pytest.fixture
 def cluster(tmp_path):
-    cluster = Cluster(tmp_path, options=AUDITED)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.end()
+    with running_cluster(tmp_path, options=AUDITED) as cluster:
+        yield cluster
 
 
 @pytest.fixture

@@ -7,27 +7,19 @@ from looks import check_accessibility
 from playwright.sync_api import expect
 
 from support.ci_jobs import JobIssuer, github_claims
-from support.grants import access, call, node_with_sign_in, put_grant
+from support.grants import access, call, put_grant
 from support.identities import document
 from support.keys import outcome
 from support.marks import LONG
 from support.node import ACCOUNT
 from support.operator import conclave
-from support.sign_in import MockProvider
 
 pytestmark = [LONG, pytest.mark.about("explain")]
 
 
 @pytest.fixture(scope="module")
-def provider(tmp_path_factory):
-    with MockProvider(tmp_path_factory.mktemp("provider")) as provider:
-        yield provider
-
-
-@pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("grants"), provider) as node:
-        yield node
+def node(sign_in_node):
+    return sign_in_node
 
 
 def open_grants(console):

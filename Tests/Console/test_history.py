@@ -16,15 +16,14 @@ from rotating import begin_rotation, finish_rotation
 from support.audit import AUDITED, wait_until_anchored
 from support.copies import OldSnapshot
 from support.functions import make_role, register, user_clients
-from support.grants import Person, access, node_with_sign_in
+from support.grants import Person, access
 from support.identities import document
 from support.marks import LONG
 from support.node import Node, new_name
 from support.operator import conclave
 from support.regions import HOME
-from support.sign_in import MockProvider
 from support.trail_gaps import prune_trail
-from support.undo import backed_up, moment, undo  # noqa: F401
+from support.undo import moment, undo
 from support.waiting import wait_for
 
 INCOMPLETE = "These results may be incomplete."
@@ -32,16 +31,9 @@ GUESS = "It is not certain that this value was in use before the change."
 
 
 @pytest.fixture(scope="module")
-def provider(tmp_path_factory):
-    with MockProvider(tmp_path_factory.mktemp("provider")) as provider:
-        yield provider
-
-
-@pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
+def node(sign_in_node):
     """A node of its own, since rotations and sign-in affect a whole account."""
-    with node_with_sign_in(tmp_path_factory.mktemp("history"), provider) as node:
-        yield node
+    return sign_in_node
 
 
 @pytest.fixture(scope="module")

@@ -8,10 +8,8 @@ from looks import check_accessibility
 from playwright.sync_api import expect
 from test_environments import assert_row, edit, read_count, show, value_of
 
-from support.grants import node_with_sign_in, put_grant
 from support.marks import LONG
 from support.node import new_name
-from support.sign_in import MockProvider
 
 DOTENV = "LOG_LEVEL=debug\nAPI_KEY=dev-key\nSENTRY_DSN=\n"
 DROP = """(target, bytes) => {
@@ -249,21 +247,6 @@ def test_folders_of_unknown_pattern_get_another_folder(window, sm, app):
     edit(console, f"{app}/green/API_KEY", "new", "Add")
     console.go("environments", "new")
     console.assert_text("Save or discard them before you start a new application", "1 change staged")
-
-
-@pytest.fixture
-def teams(tmp_path_factory):
-    with (
-        MockProvider(tmp_path_factory.mktemp("provider")) as provider,
-        node_with_sign_in(tmp_path_factory.mktemp("teams"), provider) as node,
-    ):
-        for name, team in ("ben", "shop"), ("eve", "support"):
-            provider.add_person(name, email=f"{name}@example.org", email_verified=True, groups=[team])
-        for folder in "shop/dev/", "shop/staging/":
-            put_grant(node, Team="shop", Right="write", Pattern=f"{folder}*")
-        put_grant(node, Team="shop", Pattern="shop/prod/*", Approvers="platform")
-        put_grant(node, Team="support", Pattern="shop/dev/*")
-        yield node, provider
 
 
 @LONG

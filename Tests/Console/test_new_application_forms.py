@@ -6,7 +6,7 @@ from browser import HOSTILE
 from looks import check_accessibility
 from playwright.sync_api import expect
 from test_environments import create, read_count, show, value_of
-from test_new_application import start, teams  # noqa: F401
+from test_new_application import start
 
 from support.grants import put_grant
 from support.marks import LONG
@@ -128,7 +128,7 @@ def test_form_offers_to_fill_in_references_and_names_empty_variables(window, fre
 
 
 @LONG
-def test_team_members_are_told_what_they_can_and_cannot_do(teams, window):  # noqa: F811
+def test_team_members_are_told_what_they_can_and_cannot_do(teams, window):
     node, provider = teams
     put_grant(node, Team="shop", Right="write", Pattern="wiki/dev/*")
     ben = window(node).load().sign_in_as(provider, "ben")

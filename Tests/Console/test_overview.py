@@ -14,7 +14,8 @@ from support.admin import admin_output
 from support.copies import OldSnapshot
 from support.identities import document
 from support.marks import LONG
-from support.node import ACCOUNT, Node, new_name
+from support.node import ACCOUNT, new_name
+from support.running import running_node
 from support.waiting import wait_for
 
 MARKUP = "<img src=x onerror=alert(1)>"
@@ -53,10 +54,8 @@ def calls(console):
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
     """A separate node, so that it has exactly the findings set up here."""
-    node = Node(tmp_path_factory.mktemp("overview"))
-    try:
-        node.init()
-        admin_output(node.start(), "cluster", "account", "set", ACCOUNT)
+    with running_node(tmp_path_factory.mktemp("overview")) as node:
+        admin_output(node, "cluster", "account", "set", ACCOUNT)
         sm = node.client()
         dates = {
             "prod/shop/tls": in_days(3),
@@ -95,8 +94,6 @@ def node(tmp_path_factory):
             every=0.5,
         )
         yield node
-    finally:
-        node.end()
 
 
 @pytest.fixture(scope="module")

@@ -7,7 +7,7 @@ import re
 import pytest
 from looks import check_accessibility
 from playwright.sync_api import expect
-from rotating import begin_rotation, finish_rotation, own_node
+from rotating import begin_rotation, finish_rotation
 
 from support.functions import Invocation, call, command, register, rotation
 from support.identities import document
@@ -20,9 +20,8 @@ MARKUP = "the database <b>refuses</b> <img src=x>"
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory):
-    with own_node(tmp_path_factory.mktemp("rotations")) as node:
-        yield node
+def node(rotation_node):
+    return rotation_node
 
 
 @pytest.fixture(scope="module")

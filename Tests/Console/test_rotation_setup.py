@@ -11,7 +11,6 @@ import pytest
 from browser import HOSTILE
 from looks import check_accessibility
 from playwright.sync_api import expect
-from rotating import own_node
 
 from support.databases import PostgreSQL, running_database
 from support.functions import Invocation, call, command, make_role, register, rotation
@@ -52,9 +51,8 @@ SCHEDULES = [
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory):
-    with own_node(tmp_path_factory.mktemp("setup")) as node:
-        yield node
+def node(rotation_node):
+    return rotation_node
 
 
 @pytest.fixture(scope="module")

@@ -15,15 +15,9 @@ from support.laptop import Laptop, finish, sign_in_url
 from support.marks import LONG
 from support.node import new_name, new_value
 from support.operator import conclave
-from support.sign_in import CONSOLE, Browser, Login, MockProvider, Refused, enable
+from support.sign_in import CONSOLE, Browser, Login, Refused, enable
 
 pytestmark = pytest.mark.about("signin")
-
-
-@pytest.fixture(scope="module")
-def provider(tmp_path_factory):
-    with MockProvider(tmp_path_factory.mktemp("provider")) as provider:
-        yield provider
 
 
 @pytest.fixture(scope="module")

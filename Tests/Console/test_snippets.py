@@ -12,7 +12,6 @@ from pathlib import Path
 import pytest
 import yaml
 
-from support.cluster import Cluster
 from support.functions import register
 from support.grants import put_grant
 from support.laptop import Laptop
@@ -21,6 +20,7 @@ from support.node import ACCOUNT, REPOSITORY, executable, new_name, new_value
 from support.operator import conclave
 from support.programs import system_program
 from support.runner import write_credentials
+from support.running import running_cluster
 from support.sign_in import Browser, MockProvider, enable
 from support.terraform_cli import installation
 from support.waiting import wait_for
@@ -152,15 +152,12 @@ def provider(tmp_path_factory):
 def cluster(tmp_path, provider):
     """A new cluster, since the snippets change its members and its backups."""
     (tmp_path / "backups").mkdir()
-    cluster = Cluster(tmp_path / "cluster", options=("--snapshot-directory", str(tmp_path / "backups")))
-    try:
-        node = cluster.start().nodes[0]
+    with running_cluster(tmp_path / "cluster", options=("--snapshot-directory", str(tmp_path / "backups"))) as cluster:
+        node = cluster.nodes[0]
         assert conclave("cluster", "account", "set", ACCOUNT, "--data-dir", node.data).returncode == 0
         enable(node, provider)
         put_grant(node, Team="platform", Right="admin")
         yield cluster
-    finally:
-        cluster.end()
 
 
 @pytest.fixture

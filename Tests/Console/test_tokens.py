@@ -11,25 +11,17 @@ from playwright.sync_api import expect
 from rotating import begin_rotation, finish_rotation
 
 from support.app_tokens import Token, create_token, with_token
-from support.grants import access, node_with_sign_in, put_grant
+from support.grants import access, put_grant
 from support.identities import document
 from support.marks import LONG
 from support.node import ACCOUNT, new_name, new_value
 from support.regions import AWAY, HOME, Regions, share_accounts
-from support.sign_in import MockProvider
 from support.waiting import wait_for
 
 
 @pytest.fixture(scope="module")
-def provider(tmp_path_factory):
-    with MockProvider(tmp_path_factory.mktemp("provider")) as provider:
-        yield provider
-
-
-@pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("tokens"), provider) as node:
-        yield node
+def node(sign_in_node):
+    return sign_in_node
 
 
 @pytest.fixture(scope="module")

@@ -21,6 +21,7 @@ from image_files import run_in_image, unpack_image
 from machine import run
 from support.app_tokens import create_token
 from support.node import Node, executable, new_value
+from support.running import running_node
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can change the root directory")
 
@@ -57,14 +58,11 @@ def name_server() -> Iterator[str]:
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
-    node = Node(tmp_path_factory.mktemp("node"), options=["--tls-names", f"{NAME_IN_HOSTS},{NAME_IN_DNS}"])
-    try:
-        node.init()
-        node.start()
+    with running_node(
+        tmp_path_factory.mktemp("node"), options=["--tls-names", f"{NAME_IN_HOSTS},{NAME_IN_DNS}"]
+    ) as node:
         node.client().create_secret(Name="db", SecretString=VALUE)
         yield node
-    finally:
-        node.end()
 
 
 @pytest.fixture(scope="module")

@@ -20,7 +20,7 @@ from support.regions import ARRIVES_SECONDS, AWAY, Regions
 from support.relay import relay
 from support.runner import running_runner
 from support.s3 import Moto, S3Proxy
-from support.standby import secret_value, standby  # noqa: F401
+from support.standby import secret_value
 from support.waiting import wait_for
 
 STORE_KEY = {"AWS_ACCESS_KEY_ID": "AKIASHOPRECEIPTS2345", "AWS_SECRET_ACCESS_KEY": "secret-for-the-store"}
@@ -42,7 +42,7 @@ def container_command(image: Path) -> str:
     return "exec " + shlex.join([*container, *RUN, "--", sys.executable, "shop.py"])
 
 
-def test_starts_follows_a_rotation_and_survives_a_failover(standby: Regions, tmp_path: Path) -> None:  # noqa: F811
+def test_starts_follows_a_rotation_and_survives_a_failover(standby: Regions, tmp_path: Path) -> None:
     home, away = standby.nodes
     standby.region_command(home, "standby", "add", AWAY, "--prefix", "prod/")
     with ExitStack() as stack:

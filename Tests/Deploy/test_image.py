@@ -14,8 +14,6 @@ import test_containers as story
 from image_files import unpack_image
 from machine import run
 
-containers = story.containers
-
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can enter the image's file system")
 def test_pods_running_the_image_form_a_cluster(

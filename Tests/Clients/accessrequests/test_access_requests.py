@@ -1,8 +1,5 @@
 """Access on request: who may ask and approve, when it begins and ends, and where it counts."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -16,24 +13,17 @@ from support import audit
 from support.clock import start_with_fake_clock
 from support.cluster import Cluster
 from support.functions import policy
-from support.grants import DENIED, ROLE, OnRequest, Person, access, call, node_with_sign_in, put_grant
+from support.grants import DENIED, ROLE, OnRequest, Person, access, call, put_grant
 from support.keys import outcome, user
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.operator import conclave, refusal
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.sign_in import enable
-from support.sign_in_roles import provider  # noqa: F401
 from support.signing import Signer
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("accessrequests")
-
-
-@pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("requests"), provider) as made:
-        yield made
 
 
 @pytest.fixture

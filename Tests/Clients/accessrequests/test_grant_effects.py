@@ -1,8 +1,5 @@
 """A grant has its intended effect or says why not: warnings, named approvers, and sessions under an approval."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -10,7 +7,7 @@ import json
 import pytest
 
 from support.functions import policy
-from support.grants import DENIED, ROLE, OnRequest, Person, access, call, new_folder, node_with_sign_in, put_grant
+from support.grants import DENIED, ROLE, OnRequest, Person, access, call, new_folder, put_grant
 from support.identities import client_with_credentials
 from support.keys import new_account_root, outcome
 from support.marks import LONG
@@ -18,19 +15,13 @@ from support.node import ACCOUNT, executable, new_name
 from support.operator import conclave, refusal
 from support.release import previous_executable
 from support.sign_in import enable
-from support.sign_in_roles import administer, provider  # noqa: F401
+from support.sign_in_roles import administer
 from support.signing import Signer
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("accessrequests", "explain", "signin")
 
 ENDED = "UnrecognizedClientException"
-
-
-@pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("effects"), provider) as made:
-        yield made
 
 
 @pytest.fixture

@@ -1,8 +1,5 @@
 """How people find what to request: their own grants, the names that a grant shows, and offers to request."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -12,23 +9,16 @@ from contextlib import contextmanager
 import pytest
 
 from support.functions import policy
-from support.grants import DENIED, ROLE, OnRequest, Person, access, call, node_with_sign_in, put_grant
+from support.grants import DENIED, ROLE, OnRequest, Person, access, call, put_grant
 from support.keys import outcome
 from support.marks import LONG
 from support.node import new_name
 from support.operator import conclave
-from support.sign_in_roles import provider  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("accessrequests")
 
 BOTH_KINDS = pytest.mark.parametrize("scheme", ["", "ssm:/"], ids=["secrets", "parameters"])
-
-
-@pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("names"), provider) as made:
-        yield made
 
 
 def on_request(node, provider, scheme="", **terms):

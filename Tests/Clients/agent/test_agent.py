@@ -4,9 +4,6 @@ themselves.
 All other credential sources are disabled, and only 127.0.0.1 is called.
 """
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -27,7 +24,7 @@ from botocore.auth import SigV4QueryAuth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
-from support.agent import READ_SECRET, ROLE, cluster, pod, start  # noqa: F401
+from support.agent import READ_SECRET, ROLE
 from support.certificates import Authority
 from support.marks import LONG
 from support.node import Node, executable, new_value, plain_environment
@@ -41,9 +38,9 @@ AWS = Path(sys.executable).with_name("aws")
 # ---------------------------------------------------------------- clients
 
 
-def test_clients_get_role_credentials_from_a_web_identity_token(start, pod, cluster):
-    cluster.values["prod/db", "AWSCURRENT"] = {"SecretString": "v4lue"}
-    agent = start(pod)
+def test_clients_get_role_credentials_from_a_web_identity_token(start_agent, pod, fake_cluster):
+    fake_cluster.values["prod/db", "AWSCURRENT"] = {"SecretString": "v4lue"}
+    agent = start_agent(pod)
     assert agent.run(sys.executable, "-c", READ_SECRET, "prod/db") == "container-role v4lue"
     assert (
         agent.run(
@@ -59,7 +56,7 @@ def test_clients_get_role_credentials_from_a_web_identity_token(start, pod, clus
         )
         == "v4lue"
     )
-    (request,) = cluster.requests
+    (request,) = fake_cluster.requests
     assert request == {
         "Action": "AssumeRoleWithWebIdentity",
         "Version": "2011-06-15",
@@ -70,29 +67,32 @@ def test_clients_get_role_credentials_from_a_web_identity_token(start, pod, clus
     }
 
 
-def test_agent_assumes_a_role_with_a_users_access_key(start, cluster, tmp_path):
+def test_agent_assumes_a_role_with_a_users_access_key(start_agent, fake_cluster, tmp_path):
     file = tmp_path / "keys"
     file.write_bytes(
         b"\xef\xbb\xbf[profile app]\r\n aws_access_key_id = AKIAUSER # mine\r\n aws_secret_access_key = x\r\n"
     )
     file.chmod(0o600)
-    agent = start(cluster.environment, "--role-arn", ROLE, "--shared-credentials-file", str(file), "--profile", "app")
+    agent = start_agent(
+        fake_cluster.environment, "--role-arn", ROLE, "--shared-credentials-file", str(file), "--profile", "app"
+    )
     assert agent.session() == "ASIA1"
     assert (
-        cluster.requests[0]["Action"] == "AssumeRole" and "Credential=AKIAUSER/" in cluster.requests[0]["authorization"]
+        fake_cluster.requests[0]["Action"] == "AssumeRole"
+        and "Credential=AKIAUSER/" in fake_cluster.requests[0]["authorization"]
     )
 
 
-def test_agent_works_as_a_credential_process(cluster, pod, tmp_path):
+def test_agent_works_as_a_credential_process(fake_cluster, pod, tmp_path):
     """With `credential_process`, no agent keeps running, and the token is read again on each call."""
-    cluster.values["x", "AWSCURRENT"] = {"SecretString": "v4lue"}
+    fake_cluster.values["x", "AWSCURRENT"] = {"SecretString": "v4lue"}
     configuration = tmp_path / "config"
     configuration.write_text(
         f"[default]\ncredential_process = '{executable()}' agent credentials --role-session-name by-hand\n"
     )
     environment = plain_environment(
         HOME=str(tmp_path),
-        **cluster.environment,
+        **fake_cluster.environment,
         AWS_CONFIG_FILE=str(configuration),
         AWS_SHARED_CREDENTIALS_FILE=os.devnull,
         AWS_EC2_METADATA_DISABLED="true",
@@ -115,11 +115,12 @@ def test_agent_works_as_a_credential_process(cluster, pod, tmp_path):
         )
         assert done.stdout.strip() == "custom-process v4lue", done.stderr
         assert (
-            cluster.requests[-1]["WebIdentityToken"] == token and cluster.requests[-1]["RoleSessionName"] == "by-hand"
+            fake_cluster.requests[-1]["WebIdentityToken"] == token
+            and fake_cluster.requests[-1]["RoleSessionName"] == "by-hand"
         )
 
 
-def test_credential_errors_are_reported(cluster, pod):
+def test_credential_errors_are_reported(fake_cluster, pod):
     def refusal(**more: str) -> str:
         done = subprocess.run(
             [executable(), "agent", "credentials"],
@@ -132,9 +133,9 @@ def test_credential_errors_are_reported(cluster, pod):
         assert done.returncode != 0 and not done.stdout
         return done.stderr
 
-    cluster.refusal = 403
+    fake_cluster.refusal = 403
     assert "AccessDenied: it's not for you" in refusal()
-    assert "is not trusted" in refusal(AWS_CA_BUNDLE=str(Authority(cluster.authority.folder / "..").file))
+    assert "is not trusted" in refusal(AWS_CA_BUNDLE=str(Authority(fake_cluster.authority.folder / "..").file))
     assert "cannot open" in refusal(AWS_WEB_IDENTITY_TOKEN_FILE="/nowhere")
     # A port that is bound but not listening, so connections are refused.
     with socket.socket() as closed:
@@ -145,8 +146,8 @@ def test_credential_errors_are_reported(cluster, pod):
 # ---------------------------------------------------------------- the endpoint
 
 
-def test_credentials_require_the_token_and_a_local_host_header(start, pod):
-    agent = start(pod)
+def test_credentials_require_the_token_and_a_local_host_header(start_agent, pod):
+    agent = start_agent(pod)
     assert stat.S_IMODE(agent.token_file.stat().st_mode) == 0o400 and re.fullmatch(
         "[0-9a-f]{64}", agent.token_file.read_text()
     )
@@ -164,8 +165,8 @@ def test_credentials_require_the_token_and_a_local_host_header(start, pod):
 
 
 @LONG
-def test_idle_connections_and_oversized_requests_are_dropped(start, pod):
-    agent = start(pod)
+def test_idle_connections_and_oversized_requests_are_dropped(start_agent, pod):
+    agent = start_agent(pod)
     port = int(agent.lines["AWS_CONTAINER_CREDENTIALS_FULL_URI"].split(":")[2].split("/")[0])
     idle = [socket.create_connection(("127.0.0.1", port), timeout=20) for _ in range(80)]
     # The first connections make room for later ones.
@@ -188,38 +189,38 @@ def test_idle_connections_and_oversized_requests_are_dropped(start, pod):
 
 
 @LONG
-def test_old_credentials_are_served_until_they_expire(start, pod, cluster):
-    cluster.lifetime = 8
-    agent = start(pod)
+def test_old_credentials_are_served_until_they_expire(start_agent, pod, fake_cluster):
+    fake_cluster.lifetime = 8
+    agent = start_agent(pod)
     Path(pod["AWS_WEB_IDENTITY_TOKEN_FILE"]).write_text("new.er.one")
-    cluster.refusal = 503
+    fake_cluster.refusal = 503
     agent.signal(signal.SIGHUP)  # renews at once
     wait_for(lambda: "cannot get new credentials" in agent.log.read_text(), 5, "a renewal that fails")
     assert agent.session() == "ASIA1"
     wait_for(lambda: agent.request()[0] == 503, 15, "the end of the old credentials")
-    cluster.refusal = None
+    fake_cluster.refusal = None
     wait_for(lambda: agent.session() == "ASIA2", 20, "new credentials after the next try")
-    assert cluster.requests[-1]["WebIdentityToken"] == "new.er.one"
+    assert fake_cluster.requests[-1]["WebIdentityToken"] == "new.er.one"
 
 
 @pytest.mark.parametrize("code", ["InvalidClientTokenId", "AccessDenied", "ExpiredToken"])
-def test_agent_serves_no_credentials_once_the_cluster_refuses_it(start, pod, cluster, code):
-    agent = start(pod)
-    cluster.refusal = 403
-    cluster.refusal_code = code
+def test_agent_serves_no_credentials_once_the_cluster_refuses_it(start_agent, pod, fake_cluster, code):
+    agent = start_agent(pod)
+    fake_cluster.refusal = 403
+    fake_cluster.refusal_code = code
     agent.signal(signal.SIGHUP)
     wait_for(lambda: agent.request()[0] == 403, 10, "the end of the old credentials")
     cause = f"the agent has no credentials to give out: the cluster refuses: {code}: it's not for you"
     assert agent.request() == (403, {"code": "refused", "message": cause})
-    cluster.refusal = None
+    fake_cluster.refusal = None
     wait_for(lambda: agent.session() == "ASIA2", 20, "new credentials after the next try")
 
 
-def test_agent_stops_promptly_during_a_pending_request(start, pod, cluster):
-    agent = start(pod)
-    cluster.responsive.clear()
+def test_agent_stops_promptly_during_a_pending_request(start_agent, pod, fake_cluster):
+    agent = start_agent(pod)
+    fake_cluster.responsive.clear()
     agent.signal(signal.SIGHUP)
-    wait_for(lambda: cluster.sessions == 2, 5, "the question")
+    wait_for(lambda: fake_cluster.sessions == 2, 5, "the question")
     began = time.monotonic()
     assert agent.stop() == 0 and time.monotonic() - began < 3
     assert not agent.token_file.exists()
@@ -229,10 +230,10 @@ def test_agent_stops_promptly_during_a_pending_request(start, pod, cluster):
 # ---------------------------------------------------------------- a real node
 
 
-def test_node_accepts_the_agents_requests_and_credentials(start, node: Node, sm, secret, value, tmp_path):
+def test_node_accepts_the_agents_requests_and_credentials(start_agent, node: Node, sm, secret, value, tmp_path):
     """The agent uses a user's access key directly, without a role."""
     environment = node.client_environment()
-    agent = start(environment, "--secret", f"{secret['Name']}={tmp_path / 'value'}", "--refresh-seconds", "1")
+    agent = start_agent(environment, "--secret", f"{secret['Name']}={tmp_path / 'value'}", "--refresh-seconds", "1")
     assert agent.run(sys.executable, "-c", READ_SECRET, secret["Name"]) == f"container-role {value}"
     wait_for((tmp_path / "value").exists, 10, "the file")
     assert (tmp_path / "value").read_text() == value
@@ -241,9 +242,9 @@ def test_node_accepts_the_agents_requests_and_credentials(start, node: Node, sm,
     wait_for(lambda: (tmp_path / "value").read_text() == changed, 10, "the new value")
 
 
-def test_node_treats_an_empty_session_token_as_absent(start, node: Node, secret, value):
+def test_node_treats_an_empty_session_token_as_absent(start_agent, node: Node, secret, value):
     """SDKs require the member `Token`, and some forward it even when it is empty."""
-    given = start(node.client_environment()).credentials()
+    given = start_agent(node.client_environment()).credentials()
     assert given["Token"] == ""
     answer = node.call("GetSecretValue", {"SecretId": secret["ARN"]}, signed=[("X-Amz-Security-Token", "")])
     assert answer.status == 200 and json.loads(answer.body)["SecretString"] == value
@@ -263,7 +264,7 @@ def test_node_treats_an_empty_session_token_as_absent(start, node: Node, secret,
 
 
 @LONG
-def test_agent_assumes_a_role_on_a_real_node(start, node: Node, secret, value):
+def test_agent_assumes_a_role_on_a_real_node(start_agent, node: Node, secret, value):
     """The user may only assume the role, and the role may read one secret."""
     iam = boto3.client(
         "iam",
@@ -304,7 +305,7 @@ def test_agent_assumes_a_role_on_a_real_node(start, node: Node, secret, value):
         timeout=60,
     )
     assert json.loads(once.stdout)["AccessKeyId"].startswith("ASIA"), once.stderr
-    agent = start(environment)
+    agent = start_agent(environment)
     assert agent.run(sys.executable, "-c", READ_SECRET, secret["Name"]) == f"container-role {value}"
     assert agent.run(AWS, "sts", "get-caller-identity", "--query", "Arn", "--output", "text").endswith(
         f":assumed-role/{name}/test"

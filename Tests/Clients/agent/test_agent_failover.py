@@ -1,8 +1,5 @@
 """`conclave agent` fails over between the nodes of a cluster."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -11,15 +8,15 @@ import subprocess
 
 import pytest
 
-from support.agent import Agent, FakeCluster, cluster, pod, put, sample_secrets, start, wait_for_content  # noqa: F401
+from support.agent import Agent, FakeCluster, put, wait_for_content
 from support.node import executable, plain_environment
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("agent"), pytest.mark.usefixtures("sample_secrets")]
 
 
-def test_agent_fails_over_to_a_working_node(start, pod, cluster, tmp_path):
-    second = FakeCluster(cluster.authority.folder, like=cluster)
+def test_agent_fails_over_to_a_working_node(start_agent, pod, fake_cluster, tmp_path):
+    second = FakeCluster(fake_cluster.authority.folder, like=fake_cluster)
     try:
         with socket.socket() as closed:
             closed.bind(("127.0.0.1", 0))
@@ -29,16 +26,16 @@ def test_agent_fails_over_to_a_working_node(start, pod, cluster, tmp_path):
                 second.environment["AWS_ENDPOINT_URL"],
             ]
             (tmp_path / "agent.yaml").write_text(f"endpoint-url: {json.dumps(urls)}\n")
-            agent = start(
+            agent = start_agent(
                 pod, "--config", str(tmp_path / "agent.yaml"), "--refresh-seconds", "1", "--secret", f"x={tmp_path}/x"
             )
             assert agent.lines["AWS_ENDPOINT_URL"] == urls[0]
             wait_for_content(tmp_path / "x", "pl41n-x")
             assert not second.reads
 
-            second.sessions = cluster.sessions
-            cluster.refusal = 503
-            put(cluster, "x", "pl41n-new")
+            second.sessions = fake_cluster.sessions
+            fake_cluster.refusal = 503
+            put(fake_cluster, "x", "pl41n-new")
             wait_for_content(tmp_path / "x", "pl41n-new")
             assert (
                 second.reads
@@ -60,16 +57,16 @@ def test_agent_fails_over_to_a_working_node(start, pod, cluster, tmp_path):
             agent.stop()
             assert json.loads(once().stdout)["AccessKeyId"] == "ASIA2"
             # A refusal is final: the agent does not try the next node.
-            cluster.refusal = 403
+            fake_cluster.refusal = 403
             assert "AccessDenied" in once().stderr and second.sessions == 2
     finally:
         second.end()
 
 
 @pytest.mark.real
-def test_agent_fails_over_from_hanging_nodes(pod, cluster, tmp_path):
+def test_agent_fails_over_from_hanging_nodes(pod, fake_cluster, tmp_path):
     """One node never finishes the TLS handshake, and another never responds."""
-    hanging = FakeCluster(cluster.authority.folder, like=cluster)
+    hanging = FakeCluster(fake_cluster.authority.folder, like=fake_cluster)
     hanging.responsive.clear()
     with socket.create_server(("127.0.0.1", 0)) as silent:
         urls = [

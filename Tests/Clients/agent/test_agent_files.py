@@ -1,8 +1,5 @@
 """The files that `conclave agent` writes: links, file types, modes and conflicting paths."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import os
@@ -12,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from support.agent import cluster, mode, pod, put, sample_secrets, start, startup_error, wait_for_content, wait_for_log  # noqa: F401
+from support.agent import mode, put, startup_error, wait_for_content, wait_for_log
 from support.node import executable
 from support.operator import conclave
 
@@ -26,7 +23,7 @@ OTHER_USER = 54321
 # ---------------------------------------------------------------- links
 
 
-def test_symlinks_are_followed_and_preserved(start, pod, cluster, tmp_path):
+def test_symlinks_are_followed_and_preserved(start_agent, pod, fake_cluster, tmp_path):
     memory = tmp_path / "memory"
     app = tmp_path / "app"
     (memory / "deep").mkdir(parents=True)
@@ -50,11 +47,11 @@ def test_symlinks_are_followed_and_preserved(start, pod, cluster, tmp_path):
         "folder/inside": "deep/inside",
         "folder/../beside": "beside",
     }
-    agent = start(
+    agent = start_agent(
         pod, "--refresh-seconds", "1", "--reload-command", "true", *(f"--secret=x={app}/{path}" for path in paths)
     )
     for value in ("pl41n-x", "pl41n-new"):
-        put(cluster, "x", value)
+        put(fake_cluster, "x", value)
         for target in paths.values():
             wait_for_content(memory / target, value)
     assert {path.name: path.is_symlink() for path in app.iterdir()} == dict.fromkeys(links, True)
@@ -86,7 +83,7 @@ def test_another_users_symlink_cannot_redirect_a_write(pod, tmp_path, path):
 
 
 @as_root
-def test_another_users_symlink_is_followed_only_into_their_directory(start, pod, cluster, tmp_path):
+def test_another_users_symlink_is_followed_only_into_their_directory(start_agent, pod, fake_cluster, tmp_path):
     release = tmp_path / "release"
     private = tmp_path / "private"
     current = tmp_path / "current"
@@ -100,17 +97,17 @@ def test_another_users_symlink_is_followed_only_into_their_directory(start, pod,
         (tmp_path / "next").replace(current)
 
     point_to(release)
-    agent = start(pod, "--refresh-seconds", "1", "--secret", f"x={current}/secrets/x")
+    agent = start_agent(pod, "--refresh-seconds", "1", "--secret", f"x={current}/secrets/x")
     wait_for_content(release / "secrets" / "x", "pl41n-x")
     point_to(release / ".." / "private")
     wait_for_log(agent, "belongs to another user")
     assert not os.listdir(private / "secrets")
 
 
-def test_a_hard_link_that_keeps_the_old_value_is_reported(start, pod, tmp_path):
+def test_a_hard_link_that_keeps_the_old_value_is_reported(start_agent, pod, tmp_path):
     (tmp_path / "x").write_text("old")
     os.link(tmp_path / "x", tmp_path / "copy")
-    wait_for_log(start(pod, "--secret", f"x={tmp_path}/x"), "other hard links to the file keep the old value")
+    wait_for_log(start_agent(pod, "--secret", f"x={tmp_path}/x"), "other hard links to the file keep the old value")
     assert (tmp_path / "x").read_text() == "pl41n-x" and (tmp_path / "copy").read_text() == "old"
 
 
@@ -159,10 +156,10 @@ def test_a_mounted_file_is_refused_with_the_advice_to_mount_its_directory(pod, t
     assert (tmp_path / "outside").read_text() == "old"
 
 
-def test_path_that_becomes_invalid_later_affects_only_its_own_file(start, pod, cluster, tmp_path):
+def test_path_that_becomes_invalid_later_affects_only_its_own_file(start_agent, pod, fake_cluster, tmp_path):
     late = tmp_path / "late"
     secrets = (f"y={late}/pipe", f"y={late}/f", f"x={late}/./f", f"y={late}/good", f"x={tmp_path}/x")
-    agent = start(pod, "--refresh-seconds", "1", *(f"--secret={secret}" for secret in secrets))
+    agent = start_agent(pod, "--refresh-seconds", "1", *(f"--secret={secret}" for secret in secrets))
     wait_for_log(agent, f"there is no directory '{late}'")
     (tmp_path / "made").mkdir()
     os.mkfifo(tmp_path / "made" / "pipe")
@@ -170,14 +167,14 @@ def test_path_that_becomes_invalid_later_affects_only_its_own_file(start, pod, c
     wait_for_content(late / "good", "pl41n-y")
     wait_for_log(agent, "is a named pipe")
     wait_for_log(agent, "are the same file")
-    put(cluster, "x", "pl41n-new")
+    put(fake_cluster, "x", "pl41n-new")
     wait_for_content(tmp_path / "x", "pl41n-new")
     assert (late / "pipe").is_fifo() and not (late / "f").exists()
 
 
-def test_a_pipe_as_pid_file_does_not_block_the_agent(start, pod, tmp_path):
+def test_a_pipe_as_pid_file_does_not_block_the_agent(start_agent, pod, tmp_path):
     os.mkfifo(tmp_path / "pid")
-    agent = start(pod, "--secret", f"x={tmp_path}/x", "--reload-pid-file", str(tmp_path / "pid"))
+    agent = start_agent(pod, "--secret", f"x={tmp_path}/x", "--reload-pid-file", str(tmp_path / "pid"))
     wait_for_log(agent, "is not a regular file")
     assert agent.stop() == 0
 
@@ -211,14 +208,14 @@ def test_two_paths_to_the_same_file_are_refused(pod, tmp_path, other):
         (".y.reload", "the reload marker of 'y'"),
     ],
 )
-def test_a_secret_does_not_replace_a_file_that_the_agent_uses(pod, cluster, tmp_path, path, use):
+def test_a_secret_does_not_replace_a_file_that_the_agent_uses(pod, fake_cluster, tmp_path, path, use):
     (tmp_path / "agent.yaml").write_text(
         "listen: 127.0.0.1:0\ntoken-file: token\nreload-pid-file: pid\nsecrets: [{name: y, path: y}]\n"
     )
     (tmp_path / "keys").write_text("[default]\naws_access_key_id = AKIAUSER\naws_secret_access_key = x\n")
     (tmp_path / "keys").chmod(0o600)
     identity = ("--shared-credentials-file", "keys") if path == "keys" else ()
-    path = path.format(authority=cluster.authority.file.name)
+    path = path.format(authority=fake_cluster.authority.file.name)
     message = startup_error(pod, tmp_path, "--config", "agent.yaml", "--secret", f"x=./{path}", *identity)
     assert f"and {use}" in message and "are the same file" in message
 
@@ -233,7 +230,7 @@ def test_token_file_cannot_overwrite_the_web_identity_token(pod, tmp_path):
 # ---------------------------------------------------------------- the probe and the configuration
 
 
-def test_documented_startup_probe_passes_once_the_files_exist(start, pod, cluster, tmp_path):
+def test_documented_startup_probe_passes_once_the_files_exist(start_agent, pod, fake_cluster, tmp_path):
     manual = (Path(__file__).parents[3] / "docs/use/pods.md").read_text()
     program, *words = (
         manual.split("startupProbe: {exec: {command: [")[1]
@@ -248,10 +245,10 @@ def test_documented_startup_probe_passes_once_the_files_exist(start, pod, cluste
             [executable(), *words], env={}, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60
         )
 
-    start(pod, "--secret", f"prod/db={tmp_path}/password")
+    start_agent(pod, "--secret", f"prod/db={tmp_path}/password")
     early = probe()
     assert early.returncode == 1 and f"'{tmp_path}/password' is not ready" in early.stderr
-    put(cluster, "prod/db", "pl41n-db")
+    put(fake_cluster, "prod/db", "pl41n-db")
     wait_for_content(tmp_path / "password", "pl41n-db")
     assert probe().returncode == 0
 

@@ -1,8 +1,5 @@
 """Reloads in `conclave agent`: pending and failing reload commands, and SIGHUP."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -12,20 +9,7 @@ import subprocess
 
 import pytest
 
-from support.agent import (  # noqa: F401
-    ROLE,
-    Agent,
-    cluster,
-    mode,
-    pod,
-    put,
-    sample_secrets,
-    start,
-    startup_error,
-    wait_for_content,
-    wait_for_log,
-    wait_for_polls,
-)
+from support.agent import ROLE, Agent, mode, put, startup_error, wait_for_content, wait_for_log, wait_for_polls
 from support.marks import LONG
 from support.waiting import wait_for
 
@@ -33,7 +17,7 @@ pytestmark = [pytest.mark.about("agent"), pytest.mark.usefixtures("sample_secret
 
 
 @pytest.mark.parametrize("end", [signal.SIGTERM, signal.SIGKILL])
-def test_pending_reload_survives_an_agent_restart(start, pod, cluster, tmp_path, end):
+def test_pending_reload_survives_an_agent_restart(start_agent, pod, fake_cluster, tmp_path, end):
     app = tmp_path / "app"
     works = tmp_path / "works"
     trace = tmp_path / "told"
@@ -46,7 +30,7 @@ def test_pending_reload_survives_an_agent_restart(start, pod, cluster, tmp_path,
         "--reload-command",
         f"test -e {works} && cat {app}/x >> {trace}",
     )
-    agent = start(pod, *options)
+    agent = start_agent(pod, *options)
     wait_for_log(agent, "the application was not told")
     agent.signal(end)
     agent.process.wait(10)
@@ -54,7 +38,7 @@ def test_pending_reload_survives_an_agent_restart(start, pod, cluster, tmp_path,
 
     # The pending reload runs even while the cluster is unavailable.
     works.touch()
-    cluster.refusal = 503
+    fake_cluster.refusal = 503
     agent = Agent(tmp_path, pod, *options)
     try:
         wait_for_log(agent, "ran the reload command")
@@ -62,20 +46,20 @@ def test_pending_reload_survives_an_agent_restart(start, pod, cluster, tmp_path,
         agent.stop()
     assert os.listdir(app) == ["x"]
 
-    cluster.refusal = None
-    start(pod, *options)
-    wait_for_polls(cluster, 1)
+    fake_cluster.refusal = None
+    start_agent(pod, *options)
+    wait_for_polls(fake_cluster, 1)
     assert trace.read_text() == "pl41n-x"
 
 
-def test_pending_reload_runs_once_its_directory_exists(start, pod, tmp_path):
+def test_pending_reload_runs_once_its_directory_exists(start_agent, pod, tmp_path):
     volume = tmp_path / "volume"
     trace = tmp_path / "told"
     volume.mkdir()
     (volume / "x").write_text("pl41n-x")
     (volume / "x").chmod(0o400)
     (volume / ".x.reload").touch()
-    agent = start(
+    agent = start_agent(
         pod, "--refresh-seconds", "1", "--secret", f"x={tmp_path}/app/x", "--reload-command", f"echo told > {trace}"
     )
     wait_for_log(agent, "there is no directory")
@@ -83,7 +67,7 @@ def test_pending_reload_runs_once_its_directory_exists(start, pod, tmp_path):
     wait_for_content(trace, "told\n")
 
 
-def test_reload_interrupted_by_a_kill_runs_again(start, pod, tmp_path):
+def test_reload_interrupted_by_a_kill_runs_again(start_agent, pod, tmp_path):
     killed = tmp_path / "killed"
     trace = tmp_path / "told"
     options = (
@@ -93,14 +77,14 @@ def test_reload_interrupted_by_a_kill_runs_again(start, pod, tmp_path):
         f"if mkdir {killed}; then kill -KILL $PPID; else echo told > {trace}; fi",
     )
     assert Agent(tmp_path, pod, *options).process.wait(20) == -signal.SIGKILL
-    start(pod, *options)
+    start_agent(pod, *options)
     wait_for_content(trace, "told\n")
 
 
-def test_a_reload_command_may_change_the_mode(start, pod, cluster, tmp_path):
+def test_a_reload_command_may_change_the_mode(start_agent, pod, fake_cluster, tmp_path):
     file = tmp_path / "x"
     trace = tmp_path / "told"
-    agent = start(
+    agent = start_agent(
         pod,
         "--refresh-seconds",
         "1",
@@ -110,7 +94,7 @@ def test_a_reload_command_may_change_the_mode(start, pod, cluster, tmp_path):
         f"chmod 440 {file}; umask >> {trace}",
     )
     wait_for_log(agent, "ran the reload command")
-    wait_for_polls(cluster)
+    wait_for_polls(fake_cluster)
     assert trace.read_text() == "0077\n" and mode(file) == 0o440
     # A mode change by anyone else is reverted, and the reload command runs again.
     file.chmod(0o644)
@@ -118,9 +102,9 @@ def test_a_reload_command_may_change_the_mode(start, pod, cluster, tmp_path):
     assert mode(file) == 0o440
 
 
-def test_external_mode_change_is_reverted_while_the_reload_fails(start, pod, cluster, tmp_path):
+def test_external_mode_change_is_reverted_while_the_reload_fails(start_agent, pod, fake_cluster, tmp_path):
     file = tmp_path / "x"
-    agent = start(pod, "--refresh-seconds", "3600", "--secret", f"x={file}", "--reload-command", "false")
+    agent = start_agent(pod, "--refresh-seconds", "3600", "--secret", f"x={file}", "--reload-command", "false")
     wait_for_log(agent, "the application was not told")
     file.chmod(0o644)
     wait_for_log(agent, "the application was not told", agent.log.read_text().count("the application was not told") + 1)
@@ -133,21 +117,21 @@ def test_external_mode_change_is_reverted_while_the_reload_fails(start, pod, clu
     wait_for(is_restored, 20, "the mode", every=0.3)
 
 
-def test_restoring_a_mode_does_not_trigger_a_reload(start, pod, cluster, tmp_path):
+def test_restoring_a_mode_does_not_trigger_a_reload(start_agent, pod, fake_cluster, tmp_path):
     file = tmp_path / "x"
     trace = tmp_path / "told"
-    agent = start(pod, "--refresh-seconds", "1", "--secret", f"x={file}", "--reload-command", f"echo >> {trace}")
+    agent = start_agent(pod, "--refresh-seconds", "1", "--secret", f"x={file}", "--reload-command", f"echo >> {trace}")
     wait_for_log(agent, "ran the reload command")
     file.chmod(0o644)
     wait_for(lambda: mode(file) == 0o400, 20, "the mode")
-    wait_for_polls(cluster, 1)
+    wait_for_polls(fake_cluster, 1)
     assert trace.read_text() == "\n"
 
 
 @LONG
-def test_failures_do_not_slow_the_other_secrets(start, pod, cluster, tmp_path):
+def test_failures_do_not_slow_the_other_secrets(start_agent, pod, fake_cluster, tmp_path):
     """Eight polls take 8 s. With exponential backoff they would take more than 90 s."""
-    start(
+    start_agent(
         pod,
         "--refresh-seconds",
         "1",
@@ -158,26 +142,26 @@ def test_failures_do_not_slow_the_other_secrets(start, pod, cluster, tmp_path):
         "--reload-command",
         "false",
     )
-    wait_for(lambda: cluster.reads.count("x") >= 8, 40, "eight looks")
+    wait_for(lambda: fake_cluster.reads.count("x") >= 8, 40, "eight looks")
 
 
-def test_only_the_missing_secret_is_retried(start, pod, cluster, tmp_path):
-    start(pod, "--refresh-seconds", "3600", "--secret", f"late={tmp_path}/late", "--secret", f"x={tmp_path}/x")
+def test_only_the_missing_secret_is_retried(start_agent, pod, fake_cluster, tmp_path):
+    start_agent(pod, "--refresh-seconds", "3600", "--secret", f"late={tmp_path}/late", "--secret", f"x={tmp_path}/x")
     wait_for_content(tmp_path / "x", "pl41n-x")
-    put(cluster, "late", "pl41n-late")
+    put(fake_cluster, "late", "pl41n-late")
     wait_for_content(tmp_path / "late", "pl41n-late")
-    wait_for(lambda: cluster.reads.count("late") == 2, 20, "the second try")
-    assert cluster.reads.count("x") == 1
+    wait_for(lambda: fake_cluster.reads.count("late") == 2, 20, "the second try")
+    assert fake_cluster.reads.count("x") == 1
 
 
-def test_sighup_reloads_the_configuration(start, pod, cluster, tmp_path):
+def test_sighup_reloads_the_configuration(start_agent, pod, fake_cluster, tmp_path):
     file = tmp_path / "agent.yaml"
     x = tmp_path / "x"
     y = tmp_path / "y"
     trace = tmp_path / "told"
     del pod["AWS_ROLE_ARN"]
     file.write_text(f"role-arn: {ROLE}\nsecrets: [{{name: x, path: {x}}}]\n")
-    agent = start(pod, "--config", str(file))
+    agent = start_agent(pod, "--config", str(file))
     wait_for_content(x, "pl41n-x")
 
     def change(text: str) -> None:
@@ -191,8 +175,8 @@ def test_sighup_reloads_the_configuration(start, pod, cluster, tmp_path):
     wait_for_content(trace, "pl41n-y")
     assert (
         mode(y) == 0o440
-        and cluster.requests[-1]["RoleArn"] == f"{ROLE}2"
-        and cluster.reads == ["x", "y"]
+        and fake_cluster.requests[-1]["RoleArn"] == f"{ROLE}2"
+        and fake_cluster.reads == ["x", "y"]
         and x.exists()
     )
     wait_for_log(agent, "takes effect at the next start")
@@ -203,25 +187,25 @@ def test_sighup_reloads_the_configuration(start, pod, cluster, tmp_path):
         f"role-arn: {ROLE}\nsecrets: [{{name: x, path: {file}}}]": "are the same file",
     }
     for number, (text, cause) in enumerate(mistakes.items()):
-        put(cluster, "y", f"pl41n-{number}")
+        put(fake_cluster, "y", f"pl41n-{number}")
         change(text)
         wait_for_content(trace, f"pl41n-{number}")
         errors = [json.loads(line) for line in agent.log.read_text().splitlines() if "keeping the old one" in line]
         assert cause in errors[number]["reason"]
 
     # Sessions of a role that is no longer configured are not served.
-    cluster.refusal = 503
+    fake_cluster.refusal = 503
     change(f"role-arn: {ROLE}3\n")
     wait_for(lambda: agent.request()[0] == 503, 20, "the end of the old role's credentials")
 
 
-def test_sighup_keeps_a_configuration_read_from_a_pipe(start, pod, cluster, tmp_path):
+def test_sighup_keeps_a_configuration_read_from_a_pipe(start_agent, pod, fake_cluster, tmp_path):
     pipe = tmp_path / "agent.yaml"
     os.mkfifo(pipe)
     with subprocess.Popen(["sh", "-c", f"echo 'secrets: [{{name: x, path: {tmp_path}/x}}]' > {pipe}"]):
-        agent = start(pod, "--config", str(pipe))
+        agent = start_agent(pod, "--config", str(pipe))
     wait_for_content(tmp_path / "x", "pl41n-x")
-    put(cluster, "x", "pl41n-new")
+    put(fake_cluster, "x", "pl41n-new")
     agent.signal(signal.SIGHUP)
     wait_for_content(tmp_path / "x", "pl41n-new")
 

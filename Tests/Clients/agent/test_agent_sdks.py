@@ -1,8 +1,5 @@
 """Tests `conclave agent` with the old SDKs that distributions ship."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -11,7 +8,6 @@ import sys
 
 import pytest
 
-from support.agent import cluster, pod, start  # noqa: F401
 from support.debian import unpack_packages
 from support.node import Node, executable
 from support.programs import conda
@@ -19,7 +15,7 @@ from support.programs import conda
 pytestmark = [pytest.mark.about("agent"), pytest.mark.real]
 
 
-def test_debians_ruby_sdk_works_with_a_users_key(start, node: Node):
+def test_debians_ruby_sdk_works_with_a_users_key(start_agent, node: Node):
     """This SDK cannot query an endpoint that requires a token.
 
     The test passes it the agent's response, and builds credentials from that as the SDK's container provider would.
@@ -28,7 +24,7 @@ def test_debians_ruby_sdk_works_with_a_users_key(start, node: Node):
         "ruby-aws-sdk-core", "ruby-aws-eventstream", "ruby-aws-partitions", "ruby-aws-sigv4", "ruby-jmespath"
     )
     libraries = [*sdk.glob("usr/share/rubygems-integration/all/gems/*/lib"), sdk / "usr/lib/ruby/vendor_ruby"]
-    agent = start(node.client_environment())
+    agent = start_agent(node.client_environment())
     agent.lines["ANSWER"] = json.dumps(agent.credentials())
     script = (
         "require 'aws-sdk-core';"
@@ -50,12 +46,12 @@ def test_debians_ruby_sdk_works_with_a_users_key(start, node: Node):
 
 
 @pytest.mark.parametrize(("version", "has_variable"), [("1.29.27", True), ("1.32.0", False)])
-def test_old_botocore_works_as_the_manual_says(start, pod, tmp_path, version, has_variable):
+def test_old_botocore_works_as_the_manual_says(start_agent, pod, tmp_path, version, has_variable):
     subprocess.run(
         [sys.executable, "-m", "pip", "install", "--quiet", "--target", tmp_path / "sdk", f"botocore=={version}"],
         check=True,
     )
-    agent = start(pod)
+    agent = start_agent(pod)
     agent.lines["PYTHONPATH"] = str(tmp_path / "sdk")
     if has_variable:
         agent.lines["AWS_CONTAINER_AUTHORIZATION_TOKEN"] = agent.token_file.read_text()

@@ -1,8 +1,5 @@
 """`conclave agent` keeps secrets in files up to date, and notifies the application of changes."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import base64
@@ -14,18 +11,18 @@ import sys
 
 import pytest
 
-from support.agent import ROLE, cluster, pod, start  # noqa: F401
+from support.agent import ROLE
 from support.node import new_value
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("agent")
 
 
-def test_secret_files_are_written_and_kept_up_to_date(start, pod, cluster, tmp_path):
+def test_secret_files_are_written_and_kept_up_to_date(start_agent, pod, fake_cluster, tmp_path):
     old = new_value("ä" * 20_000)
     new = new_value()
-    cluster.values["prod/db", "AWSCURRENT"] = {"SecretString": old}
-    cluster.values["prod/db", "AWSPREVIOUS"] = {"SecretBinary": base64.b64encode(b"\0\xff").decode()}
+    fake_cluster.values["prod/db", "AWSCURRENT"] = {"SecretString": old}
+    fake_cluster.values["prod/db", "AWSPREVIOUS"] = {"SecretBinary": base64.b64encode(b"\0\xff").decode()}
     current = tmp_path / "current"
     previous = tmp_path / "previous"
     trace = tmp_path / "told"
@@ -34,12 +31,12 @@ def test_secret_files_are_written_and_kept_up_to_date(start, pod, cluster, tmp_p
         f"refresh-seconds: 1\nreload-command: 'cat {current} >> {trace}; echo "
         f"${{AWS_ROLE_ARN-}}${{AWS_SECRET_ACCESS_KEY-}} >> {trace}'\n"
     )
-    agent = start(pod, "--config", str(tmp_path / "agent.yaml"), "--secret", f"prod/db={current}")
+    agent = start_agent(pod, "--config", str(tmp_path / "agent.yaml"), "--secret", f"prod/db={current}")
     wait_for(trace.exists, 10, "the files and the command")
     assert current.read_text() == old and previous.read_bytes() == b"\0\xff"
     assert [stat.S_IMODE(path.stat().st_mode) for path in (current, previous)] == [0o400, 0o440]
     seen = set()
-    cluster.values["prod/db", "AWSCURRENT"] = {"SecretString": new}
+    fake_cluster.values["prod/db", "AWSCURRENT"] = {"SecretString": new}
     wait_for(lambda: seen.add(current.read_text()) or new in seen, 10, "the new value", every=0)
     assert seen <= {old, new}, "a part of a value was in the file"
     wait_for(lambda: trace.read_text().count(ROLE) == 2, 10, "the command to run again")
@@ -47,26 +44,26 @@ def test_secret_files_are_written_and_kept_up_to_date(start, pod, cluster, tmp_p
     previous.unlink()
     wait_for(previous.exists, 10, "the file to come back")
     # A file keeps its content when its secret no longer exists.
-    cluster.values.clear()
+    fake_cluster.values.clear()
     wait_for(lambda: "ResourceNotFoundException" in agent.log.read_text(), 10, "a word in the log")
     assert current.read_text() == new
     assert agent.stop() == 0 and current.read_text() == new
     assert not list(tmp_path.glob("*.partial*"))
 
 
-def test_one_reload_command_runs_at_a_time(start, pod, cluster, tmp_path):
+def test_one_reload_command_runs_at_a_time(start_agent, pod, fake_cluster, tmp_path):
     """SIGHUP restarts the agent's work, even while the command runs. Changes made meanwhile trigger a reload once it
     ends.
     """
-    cluster.values["x", "AWSCURRENT"] = {"SecretString": "one"}
+    fake_cluster.values["x", "AWSCURRENT"] = {"SecretString": "one"}
     file = tmp_path / "x"
     trace = tmp_path / "told"
     may_end = tmp_path / "may-end"
     command = f"echo begun $(cat {file}) >> {trace}; until [ -e {may_end} ]; do sleep 0.1; done; echo ended >> {trace}"
-    agent = start(pod, "--secret", f"x={file}", "--reload-command", command)
+    agent = start_agent(pod, "--secret", f"x={file}", "--reload-command", command)
     try:
         wait_for(trace.exists, 10, "the command")
-        cluster.values["x", "AWSCURRENT"] = {"SecretString": "two"}
+        fake_cluster.values["x", "AWSCURRENT"] = {"SecretString": "two"}
         agent.process.send_signal(signal.SIGHUP)
         wait_for(lambda: file.read_text() == "two", 10, "the new value")
         agent.process.send_signal(signal.SIGHUP)
@@ -77,8 +74,8 @@ def test_one_reload_command_runs_at_a_time(start, pod, cluster, tmp_path):
     assert trace.read_text() == "begun one\nended\nbegun two\nended\n"
 
 
-def test_a_process_is_signalled_after_a_change(start, pod, cluster, tmp_path):
-    cluster.values["x", "AWSCURRENT"] = {"SecretString": "one"}
+def test_a_process_is_signalled_after_a_change(start_agent, pod, fake_cluster, tmp_path):
+    fake_cluster.values["x", "AWSCURRENT"] = {"SecretString": "one"}
     script = (
         "import signal; signal.signal(signal.SIGUSR1, lambda *_: print('told', "
         "flush=True)); print('ready', flush=True)\n"
@@ -88,7 +85,7 @@ def test_a_process_is_signalled_after_a_change(start, pod, cluster, tmp_path):
     try:
         assert application.stdout and application.stdout.readline() == "ready\n"
         (tmp_path / "pid").write_text(f"{application.pid}\n")
-        start(
+        start_agent(
             pod,
             "--secret",
             f"x={tmp_path / 'x'}",
@@ -104,12 +101,12 @@ def test_a_process_is_signalled_after_a_change(start, pod, cluster, tmp_path):
 
 
 @pytest.mark.skipif(os.getuid() != 0, reason="only root can give files away")
-def test_secret_and_token_files_get_the_configured_owner(start, pod, cluster, tmp_path):
-    cluster.values["x", "AWSCURRENT"] = {"SecretString": "one"}
+def test_secret_and_token_files_get_the_configured_owner(start_agent, pod, fake_cluster, tmp_path):
+    fake_cluster.values["x", "AWSCURRENT"] = {"SecretString": "one"}
     (tmp_path / "agent.yaml").write_text(
         f"secrets: [{{name: x, path: {tmp_path / 'x'}, owner: 'nobody:0'}}]\ntoken-owner: nobody\n"
     )
-    agent = start(pod, "--config", str(tmp_path / "agent.yaml"))
+    agent = start_agent(pod, "--config", str(tmp_path / "agent.yaml"))
     wait_for((tmp_path / "x").exists, 10, "the file")
     assert (
         (tmp_path / "x").owner() == "nobody"

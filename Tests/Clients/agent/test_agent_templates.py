@@ -1,8 +1,5 @@
 """Templates that the agent keeps up to date."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -13,9 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from support.agent import cluster, pod, start  # noqa: F401
 from support.node import Node, new_value
-from support.templates import Run, conclave, fill_template, make_secret  # noqa: F401
+from support.templates import fill_template
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("agent")
@@ -25,7 +21,7 @@ def wait_for_text(path: Path, text: str) -> None:
     wait_for(lambda: path.exists() and path.read_text() == text, 20, f"the content of {path.name}")
 
 
-def test_agent_picks_up_a_change_without_polling(start, node: Node, sm, make_secret, tmp_path):
+def test_agent_picks_up_a_change_without_polling(start_agent, node: Node, sm, make_secret, tmp_path):
     name = make_secret({"user": "a", "password": "pl41n-a"})
     other = make_secret("pl41n")
     arn = sm.describe_secret(SecretId=name)["ARN"]
@@ -46,7 +42,7 @@ def test_agent_picks_up_a_change_without_polling(start, node: Node, sm, make_sec
             }
         )
     )
-    agent = start(
+    agent = start_agent(
         node.client_environment(), "--config", f"{tmp_path}/agent.yaml", "--secret", f"{name}#password={password}"
     )
     wait_for_text(reloads, "a pl41n-a\n")
@@ -66,12 +62,14 @@ def test_agent_picks_up_a_change_without_polling(start, node: Node, sm, make_sec
     assert agent.stop() == 0
 
 
-def test_agent_restores_deleted_output_and_rereads_its_template_on_sighup(start, node: Node, make_secret, tmp_path):
+def test_agent_restores_deleted_output_and_rereads_its_template_on_sighup(
+    start_agent, node: Node, make_secret, tmp_path
+):
     name = make_secret("pl41n")
     template = tmp_path / "template"
     result = tmp_path / "result"
     template.write_text("no secret")
-    agent = start(node.client_environment(), "--template", f"{template}={result}", "--refresh-seconds", "1")
+    agent = start_agent(node.client_environment(), "--template", f"{template}={result}", "--refresh-seconds", "1")
     wait_for_text(result, "no secret")
     for text in ("{{secret:NAME}}!", "{{secret:NAME"):
         template.write_bytes(fill_template(text, name))
@@ -86,12 +84,14 @@ def test_agent_restores_deleted_output_and_rereads_its_template_on_sighup(start,
     wait_for_text(result, "pl41n!")
 
 
-def test_agent_writes_a_suspect_template_and_logs_each_warning_once(start, node: Node, sm, make_secret, tmp_path):
+def test_agent_writes_a_suspect_template_and_logs_each_warning_once(start_agent, node: Node, sm, make_secret, tmp_path):
     name = make_secret("pl41n-a")
     template, result, copy = (tmp_path / file for file in ("template", "result", "copy"))
     line = fill_template("KEY = b{{secret:NAME|json}}\n", name)
     template.write_bytes(line)
-    agent = start(node.client_environment(), "--template", f"{template}={result}", "--template", f"{template}={copy}")
+    agent = start_agent(
+        node.client_environment(), "--template", f"{template}={result}", "--template", f"{template}={copy}"
+    )
     wait_for_text(copy, 'KEY = b"pl41n-a"\n')
     sm.put_secret_value(SecretId=name, SecretString="pl41n-b")
     wait_for_text(result, 'KEY = b"pl41n-b"\n')
@@ -103,7 +103,7 @@ def test_agent_writes_a_suspect_template_and_logs_each_warning_once(start, node:
     assert (log.count("line 1 of"), log.count("line 2 of")) == (1, 1) and "pl41n" not in log
 
 
-def test_bad_template_does_not_hold_back_other_files(start, conclave, node: Node, sm, make_secret, tmp_path):
+def test_bad_template_does_not_hold_back_other_files(start_agent, conclave, node: Node, sm, make_secret, tmp_path):
     name = make_secret("pl41n")
     options = [f"--template={tmp_path}/{file}={tmp_path}/{file}.out" for file in ("a", "b", "missing")]
 
@@ -115,7 +115,7 @@ def test_bad_template_does_not_hold_back_other_files(start, conclave, node: Node
     for words in (["--once", *options], ["--listen", "none", options[0]]):
         assert b"not closed" in conclave("agent", *words, status=1).stderr
     assert not (tmp_path / "b.out").exists()
-    agent = start(node.client_environment(), *options)
+    agent = start_agent(node.client_environment(), *options)
     wait_for_text(tmp_path / "b.out", "b pl41n")
     assert agent.log.read_text().count("cannot use a template") == 2 and not (tmp_path / "a.out").exists()
 
@@ -132,10 +132,10 @@ def test_empty_member_does_not_write_the_whole_secret(conclave, make_secret, tmp
     assert not (tmp_path / "out").exists()
 
 
-def test_agent_with_refresh_seconds_also_polls_while_watching(start, node: Node, sm, make_secret, tmp_path):
+def test_agent_with_refresh_seconds_also_polls_while_watching(start_agent, node: Node, sm, make_secret, tmp_path):
     """The cluster sends no notifications to a caller that has lost its permission, so only polling detects the loss."""
     name = make_secret("pl41n")
-    agent = start(node.client_environment(), "--secret", f"{name}={tmp_path}/x", "--refresh-seconds", "1")
+    agent = start_agent(node.client_environment(), "--secret", f"{name}={tmp_path}/x", "--refresh-seconds", "1")
     wait_for_text(tmp_path / "x", "pl41n")
     denial = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
     sm.put_resource_policy(SecretId=name, ResourcePolicy=json.dumps({"Version": "2012-10-17", "Statement": [denial]}))
@@ -143,8 +143,8 @@ def test_agent_with_refresh_seconds_also_polls_while_watching(start, node: Node,
 
 
 @pytest.mark.real
-def test_a_watching_agent_restores_a_file_within_a_minute(start, node: Node, make_secret, tmp_path):
-    start(node.client_environment(), "--secret", f"{make_secret('pl41n')}={tmp_path}/x")
+def test_a_watching_agent_restores_a_file_within_a_minute(start_agent, node: Node, make_secret, tmp_path):
+    start_agent(node.client_environment(), "--secret", f"{make_secret('pl41n')}={tmp_path}/x")
     wait_for_text(tmp_path / "x", "pl41n")
     (tmp_path / "x").unlink()
     wait_for((tmp_path / "x").exists, 90, "the file to come back")

@@ -1,8 +1,5 @@
 """The filters of templates, and the positions in which they are safe. A real parser checks each output."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import base64
@@ -19,7 +16,7 @@ import yaml
 
 from support.marks import LONG, long_cases
 from support.node import MARKER
-from support.templates import Run, conclave, fill_template, make_secret  # noqa: F401
+from support.templates import Run, fill_template
 
 pytestmark = pytest.mark.about("agent")
 

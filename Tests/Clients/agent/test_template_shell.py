@@ -1,8 +1,5 @@
 """A misplaced `|shell` refuses the values that a real shell would change, and prints a spelling that works."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -13,10 +10,9 @@ from xml.etree import ElementTree
 import pytest
 import yaml
 
-from support.agent import cluster, pod, start  # noqa: F401
 from support.marks import long_cases
 from support.node import MARKER, new_name
-from support.templates import conclave, fill_template, make_secret  # noqa: F401
+from support.templates import fill_template
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("agent")
@@ -81,7 +77,7 @@ def secret_names(node) -> dict[str, str]:
 
 
 @pytest.fixture
-def render_values(start, node, secret_names, tmp_path):
+def render_values(start_agent, node, secret_names, tmp_path):
     """Returns `render_values(*texts)`, which gives for each text its results by value, without the refused values.
 
     One agent renders them all, since `conclave render` stops at the first refusal.
@@ -94,7 +90,7 @@ def render_values(start, node, secret_names, tmp_path):
                 path = outputs[text, value] = tmp_path / f"{len(outputs)}.out"
                 path.with_suffix(".in").write_bytes(fill_template(text.replace("VALUE", PLACEHOLDER), name))
         options = [f"--template={path.with_suffix('.in')}={path}" for path in outputs.values()]
-        agent = start(node.client_environment(), *options)
+        agent = start_agent(node.client_environment(), *options)
 
         def is_done() -> bool:
             log = agent.log.read_text()
@@ -222,12 +218,12 @@ def test_each_warning_prints_a_spelling_that_keeps_any_value(conclave, make_secr
         assert run_shell(shell, 'PATH="$PWD:$PATH"\n' + script.decode(), tmp_path).count(value) == len(ADVICE)
 
 
-def test_refused_value_keeps_the_file_in_every_command(start, conclave, node, sm, make_secret, tmp_path):
+def test_refused_value_keeps_the_file_in_every_command(start_agent, conclave, node, sm, make_secret, tmp_path):
     name = make_secret("first")
     template, result = tmp_path / "template", tmp_path / "result"
     template.write_bytes(fill_template(f'echo "Bearer {PLACEHOLDER}"', name))
     option = f"--template={template}={result}"
-    agent = start(node.client_environment(), option)
+    agent = start_agent(node.client_environment(), option)
     wait_for(result.exists, 20, "the file")
 
     sm.put_secret_value(SecretId=name, SecretString=MARKER + "$9fQ")

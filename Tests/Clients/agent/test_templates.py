@@ -1,8 +1,5 @@
 """The placeholders of `conclave render`, its errors and its output files."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -12,10 +9,9 @@ import stat
 
 import pytest
 
-from support.agent import cluster, pod, start  # noqa: F401
 from support.marks import LONG
 from support.node import MARKER
-from support.templates import Run, conclave, fill_template, make_secret  # noqa: F401
+from support.templates import fill_template
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("agent")
@@ -115,10 +111,10 @@ def test_a_mistyped_name_gets_a_suggestion(conclave, make_secret):
     )
 
 
-def test_all_members_come_from_the_same_secret_version(conclave, cluster, pod):
+def test_all_members_come_from_the_same_secret_version(conclave, fake_cluster, pod):
     arn = "arn:aws:secretsmanager:eu-test-1:123456789012:secret:db-AbCdEf"
     for number, id in enumerate(["db", arn]):
-        cluster.values[id, "AWSCURRENT"] = {
+        fake_cluster.values[id, "AWSCURRENT"] = {
             "ARN": arn,
             "VersionId": str(number),
             "SecretString": json.dumps({"a": number, "b": number}),
@@ -128,7 +124,7 @@ def test_all_members_come_from_the_same_secret_version(conclave, cluster, pod):
         conclave("render", "-", input=template, **pod, AWS_ACCESS_KEY_ID="", AWS_SECRET_ACCESS_KEY="").stdout
         == b"0 0 0"
     )
-    assert cluster.reads == ["db", arn]
+    assert fake_cluster.reads == ["db", arn]
 
 
 # ---------------------------------------------------------------- output

@@ -1,8 +1,5 @@
 """`conclave apply` against live nodes. ApplyTests has the rules of planning and ownership."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -18,19 +15,17 @@ import pytest
 import yaml
 
 from support.admin import admin_output
-from support.apply import apply, issuer_of, on_node, sign_in_at, write  # noqa: F401
+from support.apply import apply, issuer_of, on_node, sign_in_at
 from support.audit import records
 from support.functions import policy
-from support.grants import DENIED, Person, access, call, new_folder, node_with_sign_in, put_grant
+from support.grants import DENIED, Person, access, call, new_folder, put_grant
 from support.keys import user
 from support.marks import LONG
 from support.node import executable, new_name, plain_environment
 from support.operator import conclave
-from support.regions import ARRIVES_SECONDS, Regions
+from support.regions import ARRIVES_SECONDS, Regions, share_accounts
 from support.release import previous_executable
 from support.sign_in import ScriptedProvider, enable
-from support.sign_in_roles import provider  # noqa: F401
-from support.standby import share_accounts
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("apply")
@@ -40,9 +35,8 @@ URL = "https://127.0.0.1:1/hooks/never-shown"
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("apply"), provider) as made:
-        yield made
+def node(sign_in_node):
+    return sign_in_node
 
 
 @pytest.fixture

@@ -1,8 +1,5 @@
 """What a hand has narrowed, no merge widens. ApplyTests has the rule itself."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -11,17 +8,15 @@ import shutil
 import pytest
 
 from support.admin import admin_output
-from support.apply import apply, issuer_of, on_node, sign_in_at, write  # noqa: F401
+from support.apply import apply, issuer_of, on_node, sign_in_at
 from support.failover_calls import promote
-from support.grants import DENIED, Person, access, call, new_folder, node_with_sign_in
+from support.grants import DENIED, Person, access, call, new_folder
 from support.marks import LONG
 from support.node import ACCOUNT, executable, new_name
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS
 from support.release import previous_executable
 from support.sign_in import ScriptedProvider, enable
-from support.sign_in_roles import provider  # noqa: F401
-from support.standby import standby  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("apply")
@@ -30,9 +25,8 @@ UNRELATED = {"team": "unrelated", "read": "unrelated"}
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("narrowings"), provider) as made:
-        yield made
+def node(sign_in_node):
+    return sign_in_node
 
 
 def merge(node, file, status=2, run=apply):

@@ -1,15 +1,12 @@
 """What a reviewer of the file and its plan sees is all that gives access."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
 
 import pytest
 
-from support.apply import apply, on_node, sign_in_at, write  # noqa: F401
+from support.apply import apply, on_node, sign_in_at
 from support.functions import policy
 from support.grants import access, call, put_grant
 from support.identities import document
@@ -18,7 +15,6 @@ from support.marks import LONG
 from support.node import ACCOUNT
 from support.operator import conclave
 from support.sign_in import enable
-from support.sign_in_roles import provider  # noqa: F401
 
 pytestmark = pytest.mark.about("apply")
 

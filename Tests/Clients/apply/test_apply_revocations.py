@@ -1,35 +1,29 @@
 """A grant that somebody has revoked stays revoked, whatever file is applied."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
 
 import pytest
 
-from support.apply import apply, on_node, write  # noqa: F401
+from support.apply import apply, on_node
 from support.audit import records
 from support.failover_calls import promote
-from support.grants import DENIED, Person, access, call, new_folder, node_with_sign_in
+from support.grants import DENIED, Person, access, call, new_folder
 from support.keys import user
 from support.marks import LONG, long_cases
 from support.node import executable, new_name
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS
 from support.release import previous_executable
-from support.sign_in_roles import provider  # noqa: F401
-from support.standby import standby  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("apply")
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("revocations"), provider) as made:
-        yield made
+def node(sign_in_node):
+    return sign_in_node
 
 
 def new_grantee(node, kind):

@@ -3,9 +3,6 @@
 No run may give back what a hand took, the plan's advice must work, and `--strict` must agree with real calls.
 """
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -21,7 +18,6 @@ from support.keys import allow_statement, outcome
 from support.marks import LONG
 from support.node import ACCOUNT
 from support.operator import conclave
-from support.sign_in_roles import provider  # noqa: F401
 
 pytestmark = [LONG, pytest.mark.about("apply")]
 

@@ -19,9 +19,10 @@ from support.functions import Invocation, register, user_clients
 from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.metrics import metrics
-from support.node import ACCOUNT, Node, new_name, new_token, new_value, with_options
+from support.node import ACCOUNT, new_name, new_token, new_value, with_options
 from support.operator import conclave, refusal
 from support.regions import Regions
+from support.running import running_node
 from support.waiting import wait_for
 from support.web_identity import Platform
 
@@ -58,12 +59,8 @@ READ_ONLY_PREFIXES += ("Check", "Search", "Sign", "Verify", "Explain", "Watch", 
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
-    node = Node(tmp_path_factory.mktemp("audited"), options=AUDITED, log_level="info")
-    try:
-        node.init()
-        yield node.start()
-    finally:
-        node.end()
+    with running_node(tmp_path_factory.mktemp("audited"), options=AUDITED, log_level="info") as node:
+        yield node
 
 
 def example(shape, name=""):

@@ -9,7 +9,7 @@ import shutil
 import pytest
 
 from support.admin import admin_json, run_admin
-from support.audit import records, verification_results, wait_for_records, wait_until_anchored
+from support.audit import AUDITED, records, verification_results, wait_for_records, wait_until_anchored
 from support.audit_copies import (
     audited_cluster,
     copy_folders,
@@ -28,11 +28,8 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit")
 
-
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
-    """Every test must leave the cluster with three nodes and an undamaged trail."""
-    yield from audited_cluster(tmp_path_factory.mktemp("copies"), 3)
+# Every test must leave `cluster` with three nodes and an undamaged trail.
+CLUSTER_OPTIONS = AUDITED
 
 
 @pytest.fixture

@@ -1,7 +1,5 @@
 """The records that a node cannot forward itself reach the sink and the archive from the other nodes' copies."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import gzip
@@ -21,7 +19,6 @@ from support.marks import LONG
 from support.metrics import metrics
 from support.node import new_name
 from support.operator import conclave
-from support.s3_backups import proxy, store  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("audit"), LONG]
@@ -157,13 +154,13 @@ def test_anchored_writes_that_only_their_lost_node_had_arrive(cluster, sink, end
 
 
 @pytest.fixture
-def archiving_cluster(tmp_path, store, proxy):
-    bucket = store.new_bucket()
-    for cluster in audited_cluster(tmp_path, 3, "--audit-archive-url", f"s3://{bucket}/trail", *proxy.flags):
+def archiving_cluster(tmp_path, s3_store, s3_proxy):
+    bucket = s3_store.new_bucket()
+    for cluster in audited_cluster(tmp_path, 3, "--audit-archive-url", f"s3://{bucket}/trail", *s3_proxy.flags):
         yield cluster, bucket
 
 
-def test_archive_gets_the_last_batch_of_a_lost_node(archiving_cluster, store, proxy):
+def test_archive_gets_the_last_batch_of_a_lost_node(archiving_cluster, s3_store, s3_proxy):
     cluster, bucket = archiving_cluster
     survivor, _, node = cluster.nodes
     writes = write_secrets(cluster, node)
@@ -177,9 +174,9 @@ def test_archive_gets_the_last_batch_of_a_lost_node(archiving_cluster, store, pr
     assert writes <= {record["requestID"] for record in exported}
 
     def archived():
-        objects = [store.read(bucket, key) for key in store.keys(bucket) if "/node-3-" in key]
+        objects = [s3_store.read(bucket, key) for key in s3_store.keys(bucket) if "/node-3-" in key]
         return [json.loads(line) for content in objects for line in gzip.decompress(content).splitlines()]
 
     wait_for(lambda: (found := archived()) and all(record in found for record in exported), 30, "the archive", every=1)
-    done = conclave("audit", "verify", f"s3://{bucket}/trail", *proxy.flags)
+    done = conclave("audit", "verify", f"s3://{bucket}/trail", *s3_proxy.flags)
     assert done.returncode == 0, done

@@ -1,7 +1,5 @@
 """No reader of the audit trail gives an all-clear if records are missing."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import re
@@ -15,7 +13,7 @@ from support.admin import admin_json
 from support.audit import AUDITED
 from support.cluster import Cluster
 from support.copies import OldSnapshot
-from support.exposure import administrator, provider  # noqa: F401
+from support.exposure import administrator
 from support.failover_calls import error_of, promote
 from support.findings import WATCHED, finding_log_lines, finding_metric, findings_with_code, wait_for_no_finding
 from support.keys import user

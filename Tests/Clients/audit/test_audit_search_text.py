@@ -6,10 +6,10 @@ import json
 
 import pytest
 
-from support.audit import AUDITED, records
+from support.audit import records
 from support.denials import signed_call
 from support.keys import user
-from support.node import MARKER, Node
+from support.node import MARKER
 from support.operator import conclave
 
 pytestmark = pytest.mark.about("audit", "secretsmanager", "parameterstore")
@@ -26,16 +26,6 @@ SEARCHES = {
         lambda text: {"ParameterFilters": [{"Key": "Name", "Option": "Contains", "Values": [text]}]},
     ),
 }
-
-
-@pytest.fixture(scope="module")
-def audited_node(tmp_path_factory):
-    node = Node(tmp_path_factory.mktemp("search-text"), options=AUDITED)
-    try:
-        node.init()
-        yield node.start()
-    finally:
-        node.end()
 
 
 @pytest.mark.parametrize("operation", SEARCHES)

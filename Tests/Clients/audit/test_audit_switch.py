@@ -11,12 +11,12 @@ import pytest
 
 from support.admin import admin_json, run_admin
 from support.audit import records, verification_results, wait_for_records, wait_until_anchored
-from support.cluster import Cluster
 from support.findings import WATCHED, findings_with_code, run_advice, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
 from support.node import Node, new_name, new_token, new_value
 from support.operator import conclave
 from support.release import FIXTURES, unpack
+from support.running import running_cluster
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit")
@@ -27,12 +27,9 @@ STALE = [("x-conclave-consistency", "stale")]
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     """No node sets `audit` itself. Every test must leave the trail on."""
-    new_cluster = Cluster(tmp_path_factory.mktemp("switch"), options=WATCHED)
-    try:
-        new_cluster.start().client().create_secret(Name="s", SecretString=new_value())
+    with running_cluster(tmp_path_factory.mktemp("switch"), options=WATCHED) as new_cluster:
+        new_cluster.client().create_secret(Name="s", SecretString=new_value())
         yield new_cluster
-    finally:
-        new_cluster.end()
 
 
 def switch(node, position):

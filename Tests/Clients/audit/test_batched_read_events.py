@@ -10,7 +10,7 @@ import pytest
 from support.audit import AUDITED, records
 from support.launched import program_variables
 from support.manual import Terminal, blocks
-from support.node import Node
+from support.running import running_node
 
 pytestmark = pytest.mark.about("audit", "launcher")
 
@@ -21,10 +21,8 @@ PARAMETERS = ["/shop/A", "/shop/B", "/shop/C"]
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
     """A node on which each secret and parameter has been read once, some of them in batches."""
-    node = Node(tmp_path_factory.mktemp("batches"), options=AUDITED)
-    try:
-        node.init()
-        sm, ssm = node.start().client(), node.client(service="ssm")
+    with running_node(tmp_path_factory.mktemp("batches"), options=AUDITED) as node:
+        sm, ssm = node.client(), node.client(service="ssm")
         key = node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
         for name in ("single", *SECRETS):
             sm.create_secret(Name=name, SecretString="1", KmsKeyId=key)
@@ -36,8 +34,6 @@ def server(tmp_path_factory):
         program_variables(node, *(f"--env={name[-1]}=ssm:{name}" for name in PARAMETERS))
         program_variables(node, "--prefix", "ssm:/path/")
         yield node
-    finally:
-        node.end()
 
 
 def look_up(node, key, value):

@@ -1,8 +1,5 @@
 """Read-only admin commands run from another machine: they use the API and need their own permissions."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import base64
@@ -19,7 +16,7 @@ from support.marks import LONG
 from support.node import ACCOUNT, new_value
 from support.operator import conclave, refusal
 from support.release import previous_executable
-from support.remote import READ_FILTER, call, deployment, json_lines, remote_environment, run_local, run_remote  # noqa: F401
+from support.remote import READ_FILTER, call, json_lines, remote_environment, run_local, run_remote
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit")

@@ -1,8 +1,5 @@
 """Admin commands over the API show only the caller's account, unless that is the cluster account."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -14,7 +11,7 @@ from support.identities import client_with_credentials
 from support.keys import allow_statement
 from support.node import ACCOUNT, new_value
 from support.operator import refusal
-from support.remote import READ_FILTER, call, deployment, json_lines, run_local, run_remote  # noqa: F401
+from support.remote import READ_FILTER, call, json_lines, run_local, run_remote
 
 pytestmark = pytest.mark.about("audit")
 

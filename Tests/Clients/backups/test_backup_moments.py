@@ -1,8 +1,5 @@
 """Which state a restore or an undo selects when clocks are wrong, or a copy shares the backup's place."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -28,7 +25,7 @@ from support.operator import conclave, refusal
 from support.snapshots import schedule, wait_until_shipped
 from support.undo import moment, undo_arguments
 from support.waiting import wait_for
-from test_continuous_backup import backup, snapshot_names, wait_for_new_snapshot, write_and_ship  # noqa: F401
+from test_continuous_backup import snapshot_names, wait_for_new_snapshot, write_and_ship
 
 pytestmark = [pytest.mark.about("backups"), LONG, pytest.mark.timeout(300)]
 needs_fake_clock = pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")

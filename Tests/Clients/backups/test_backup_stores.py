@@ -1,8 +1,5 @@
 """A backup stays restorable, and cheap, in a store that loses files, throttles or refuses some requests."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import time
@@ -20,11 +17,11 @@ from support.marks import LONG
 from support.node import Node
 from support.operator import conclave, refusal
 from support.s3 import Reply, Request, S3Proxy, Store, error
-from support.s3_backups import only_for, proxy, store  # noqa: F401
+from support.s3_backups import only_for
 from support.snapshots import drill, schedule, wait_until_shipped
 from support.undo import moment, undo_arguments
 from support.waiting import wait_for
-from test_continuous_backup import backup, snapshot_names, write_and_ship  # noqa: F401
+from test_continuous_backup import snapshot_names, write_and_ship
 
 pytestmark = [pytest.mark.about("backups"), LONG, pytest.mark.timeout(300)]
 
@@ -105,12 +102,12 @@ def test_reads_cause_one_upload_a_minute_and_delay_no_drill_or_undo(backup: Back
 
 
 @pytest.fixture
-def bucket(store: Store, proxy: S3Proxy, tmp_path: Path) -> Iterator[Backup]:
+def bucket(s3_store: Store, s3_proxy: S3Proxy, tmp_path: Path) -> Iterator[Backup]:
     """A backup in S3 that has the secret `a` among its changes."""
-    url = f"s3://{store.new_bucket()}/backup"
-    node = Node(tmp_path / "original", options=[*WATCHED, "--snapshot-url", url, *proxy.flags])
+    url = f"s3://{s3_store.new_bucket()}/backup"
+    node = Node(tmp_path / "original", options=[*WATCHED, "--snapshot-url", url, *s3_proxy.flags])
     node.init()
-    made = Backup(node.start(), url, tmp_path, proxy.flags)
+    made = Backup(node.start(), url, tmp_path, s3_proxy.flags)
     try:
         schedule(node, "--every", "1d")
         wait_for_first_drill(node)
@@ -130,31 +127,33 @@ def refuse(operation: str, refused_keys: list[str], proxy: S3Proxy, reply: Reply
     )
 
 
-def test_unreadable_old_files_do_not_stop_shipping(bucket: Backup, store: Store, proxy: S3Proxy) -> None:
+def test_unreadable_old_files_do_not_stop_shipping(bucket: Backup, s3_store: Store, s3_proxy: S3Proxy) -> None:
     bucket.original.stop()
-    refuse("GetObject", keys(store, bucket), proxy, error(400, "KMS.DisabledException"))
+    refuse("GetObject", keys(s3_store, bucket), s3_proxy, error(400, "KMS.DisabledException"))
     bucket.original.start()
     write(bucket, "b")
     write(bucket, "c")
     assert bucket.restored_contents("latest").keys() == set("abc")
 
 
-def test_a_new_leader_retries_the_comparison_with_its_log(bucket: Backup, store: Store, proxy: S3Proxy) -> None:
+def test_a_new_leader_retries_the_comparison_with_its_log(bucket: Backup, s3_store: Store, s3_proxy: S3Proxy) -> None:
     node = bucket.original
     node.stop()
-    segments = keys(store, bucket, "-log-")
-    refuse("GetObject", segments, proxy, error(500, "InternalError"))
+    segments = keys(s3_store, bucket, "-log-")
+    refuse("GetObject", segments, s3_proxy, error(500, "InternalError"))
     node.start()
     wait_for(lambda: "InternalError" in schedule(node).get("lag", {}).get("failure", ""), 30, "a failed read")
-    assert keys(store, bucket, "-log-") == segments
+    assert keys(s3_store, bucket, "-log-") == segments
     # A lasting failure does not stop shipping either.
     write(bucket, "b")
 
 
-def test_a_restore_waits_out_throttling_of_every_kind_of_request(bucket: Backup, store: Store, proxy: S3Proxy) -> None:
+def test_a_restore_waits_out_throttling_of_every_kind_of_request(
+    bucket: Backup, s3_store: Store, s3_proxy: S3Proxy
+) -> None:
     bucket.original.kill()
     end = bucket.listing()["ranges"][-1]["to"]
-    refusals_left = {"list-type": 5, ".snapshot": 3, "-keys-": 3, "-base-": 3, keys(store, bucket, "-log-")[-1]: 3}
+    refusals_left = {"list-type": 5, ".snapshot": 3, "-keys-": 3, "-base-": 3, keys(s3_store, bucket, "-log-")[-1]: 3}
 
     def throttle(request: Request) -> Reply:
         for part, count in refusals_left.items():
@@ -163,48 +162,50 @@ def test_a_restore_waits_out_throttling_of_every_kind_of_request(bucket: Backup,
                 return error(503, "SlowDown")
         return request.forward()
 
-    proxy.responder = throttle
+    s3_proxy.responder = throttle
     assert bucket.restored_contents(end) == {"a": "a"}
     assert not any(refusals_left.values())
 
 
-def test_only_a_lost_file_makes_a_restore_advise_an_earlier_time(bucket: Backup, store: Store, proxy: S3Proxy) -> None:
+def test_only_a_lost_file_makes_a_restore_advise_an_earlier_time(
+    bucket: Backup, s3_store: Store, s3_proxy: S3Proxy
+) -> None:
     bucket.original.kill()
     for status, code, is_loss in [
         (500, "InternalError", False),
         (403, "AccessDenied", False),
         (404, "NoSuchKey", True),
     ]:
-        refuse("GetObject", keys(store, bucket, "-log-")[-1:], proxy, error(status, code))
+        refuse("GetObject", keys(s3_store, bucket, "-log-")[-1:], s3_proxy, error(status, code))
         message = refusal(bucket.try_restore("--at", "latest"))
         assert ("give --at" in message, "run the command again" in message) == (is_loss, not is_loss)
 
 
-def test_refused_uploads_cause_no_listings(bucket: Backup, proxy: S3Proxy) -> None:
-    proxy.responder = only_for("PutObject", lambda _: error(403, "QuotaExceeded"))
-    proxy.seen.clear()
+def test_refused_uploads_cause_no_listings(bucket: Backup, s3_proxy: S3Proxy) -> None:
+    s3_proxy.responder = only_for("PutObject", lambda _: error(403, "QuotaExceeded"))
+    s3_proxy.seen.clear()
     bucket.original.client().create_secret(Name="b", SecretString="b")
 
     def count(operation: str) -> int:
-        return sum(request.operation == operation for request in list(proxy.seen))
+        return sum(request.operation == operation for request in list(s3_proxy.seen))
 
     wait_for(lambda: count("PutObject") >= 3, 60, "three attempts")
     # One periodic check of the store may fall into that time.
     assert count("ListObjectsV2") <= 5
-    proxy.responder = Request.forward
+    s3_proxy.responder = Request.forward
     wait_until_shipped(bucket.original)
 
 
-def test_a_held_file_does_not_stop_pruning(bucket: Backup, store: Store, proxy: S3Proxy) -> None:
-    held, *others = keys(store, bucket, "-log-")
-    refuse("DeleteObject", [held], proxy, error(403, "AccessDenied"))
+def test_a_held_file_does_not_stop_pruning(bucket: Backup, s3_store: Store, s3_proxy: S3Proxy) -> None:
+    held, *others = keys(s3_store, bucket, "-log-")
+    refuse("DeleteObject", [held], s3_proxy, error(403, "AccessDenied"))
     schedule(bucket.original, "--every", "2s", "--keep", 1)
     assert others
-    wait_for(lambda: not set(others) & set(keys(store, bucket)), 30, "the later files to go", every=0.5)
+    wait_for(lambda: not set(others) & set(keys(s3_store, bucket)), 30, "the later files to go", every=0.5)
 
 
 def test_a_bucket_may_require_conditional_writes_and_report_missing_objects(
-    bucket: Backup, store: Store, proxy: S3Proxy
+    bucket: Backup, s3_store: Store, s3_proxy: S3Proxy
 ) -> None:
     def strict(request: Request) -> Reply:
         if (
@@ -216,10 +217,10 @@ def test_a_bucket_may_require_conditional_writes_and_report_missing_objects(
         return error(404, "NoSuchKey") if request.operation == "DeleteObject" else reply
 
     node = bucket.original
-    old = set(keys(store, bucket, "-log-") + keys(store, bucket, ".snapshot"))
-    proxy.responder = strict
+    old = set(keys(s3_store, bucket, "-log-") + keys(s3_store, bucket, ".snapshot"))
+    s3_proxy.responder = strict
     schedule(node, "--every", "2s", "--keep", 1)
-    wait_for(lambda: not old & set(keys(store, bucket)), 30, "the old files to go", every=0.5)
+    wait_for(lambda: not old & set(keys(s3_store, bucket)), 30, "the old files to go", every=0.5)
     schedule(node, "--every", "1d")
     write(bucket, "b")
     assert bucket.restored_contents("latest").keys() == set("ab")

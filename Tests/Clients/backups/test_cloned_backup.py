@@ -1,8 +1,5 @@
 """A cluster that runs beside its clone keeps a restorable backup."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 from pathlib import Path
@@ -23,7 +20,6 @@ from support.reverted_backups import (
     back_up,
     copy_disk,
     save_snapshots,
-    start,  # noqa: F401
     start_clone,
     take_image,
     wait_for_series,
@@ -35,8 +31,8 @@ pytestmark = pytest.mark.about("backups")
 
 
 @LONG
-def test_the_plan_of_a_clone_says_that_the_original_still_writes(start: Start) -> None:
-    backup = start()
+def test_the_plan_of_a_clone_says_that_the_original_still_writes(start_backup: Start) -> None:
+    backup = start_backup()
     node = backup.original
     take_image(node)
     write(node.start(), "real")
@@ -53,8 +49,8 @@ def test_the_plan_of_a_clone_says_that_the_original_still_writes(start: Start) -
 @LONG
 @pytest.mark.parametrize("mode", MODES)
 @pytest.mark.parametrize("image", ["current", "before a snapshot"])
-def test_a_clone_causes_a_finding_and_the_original_stays_restorable(start: Start, mode: str, image: str) -> None:
-    backup = start(mode)
+def test_a_clone_causes_a_finding_and_the_original_stays_restorable(start_backup: Start, mode: str, image: str) -> None:
+    backup = start_backup(mode)
     node = backup.original
     node.pause()
     copy_disk(node)
@@ -88,8 +84,8 @@ def test_a_clone_causes_a_finding_and_the_original_stays_restorable(start: Start
 
 
 @LONG
-def test_a_clone_that_is_behind_leaves_the_original_alone(start: Start) -> None:
-    backup = start()
+def test_a_clone_that_is_behind_leaves_the_original_alone(start_backup: Start) -> None:
+    backup = start_backup()
     node = backup.original
     take_image(node)
     write(node.start(), "real")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import shutil
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -21,13 +20,6 @@ from support.waiting import wait_for
 from test_ops import scrape
 
 pytestmark = pytest.mark.about("backups")
-
-
-@pytest.fixture
-def backup(tmp_path: Path) -> Iterator[Backup]:
-    made = start_shipping(tmp_path)
-    yield made
-    made.end()
 
 
 def write_and_ship(backup: Backup, name: str) -> Path:

@@ -24,7 +24,6 @@ from support.node import Node, executable, new_token
 from support.operator import refusal
 from support.release import previous_executable
 from support.s3 import Reply, Request, S3Proxy, Store, error
-from support.s3_backups import proxy, store  # noqa: F401 - fixtures
 from support.snapshots import drill, schedule, wait_until_shipped
 from support.waiting import wait_for
 
@@ -68,13 +67,15 @@ class Writer(threading.Thread):
 
 
 @pytest.mark.timeout(900)
-def test_random_moments_after_chaos_hold_a_prefix_of_the_history(store: Store, proxy: S3Proxy, tmp_path: Path) -> None:  # noqa: F811
+def test_random_moments_after_chaos_hold_a_prefix_of_the_history(
+    s3_store: Store, s3_proxy: S3Proxy, tmp_path: Path
+) -> None:
     seed = int(os.environ.get("CONCLAVE_SEED", "57"))
     chance = random.Random(seed)
     early_writes, all_writes, moments = (300, 700, 20) if IS_LONG else (100, 200, 5)
-    url = f"s3://{store.new_bucket()}/chaos"
-    cluster = Cluster(tmp_path, options=["--snapshot-url", url, *proxy.flags]).start(3)
-    backup = Backup(cluster.nodes[0], url, tmp_path, proxy.flags)
+    url = f"s3://{s3_store.new_bucket()}/chaos"
+    cluster = Cluster(tmp_path, options=["--snapshot-url", url, *s3_proxy.flags]).start(3)
+    backup = Backup(cluster.nodes[0], url, tmp_path, s3_proxy.flags)
     try:
         writer = Writer(cluster)
         schedule(cluster.nodes[0], "--every", "20s", "--keep", 100)
@@ -87,7 +88,7 @@ def test_random_moments_after_chaos_hold_a_prefix_of_the_history(store: Store, p
             # The object is stored, but the node is not told.
             return error(500, "InternalError") if chance.random() < 0.1 else reply
 
-        proxy.responder = unreliable
+        s3_proxy.responder = unreliable
         crashes = Crashes(cluster)
         writer.start()
         crashes.start()
@@ -100,7 +101,7 @@ def test_random_moments_after_chaos_hold_a_prefix_of_the_history(store: Store, p
         crashes.end()
         writer.is_over.set()
         writer.join()
-        proxy.responder = Request.forward
+        s3_proxy.responder = Request.forward
         schedule(cluster.nodes[0], "--every", "1d")
         wait_until_shipped(cluster.nodes[0])
         wait_for(lambda: drill(cluster.leader_and_others()[1][0]).returncode == 0, 60, "a drill on a follower")

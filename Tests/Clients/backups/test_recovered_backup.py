@@ -1,8 +1,5 @@
 """`cluster recover` and a salvage compare the survivor with the backup, and a second successor is reported."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -32,7 +29,6 @@ from support.reverted_backups import (
     lose,
     names,
     newer_backup,
-    start,  # noqa: F401
     wait_for_series,
     write,
 )
@@ -266,8 +262,8 @@ def test_later_files_that_cannot_be_compared_end_the_all_clear(scene):
 
 @LONG
 @pytest.mark.parametrize("is_last_release", [False, True])
-def test_a_salvage_behind_its_backup_becomes_reverted(start, is_last_release):
-    backup = start(binary=previous_executable("--last") if is_last_release else None)
+def test_a_salvage_behind_its_backup_becomes_reverted(start_backup, is_last_release):
+    backup = start_backup(binary=previous_executable("--last") if is_last_release else None)
     lose(backup.original)
     flags = ["--snapshot-directory", backup.place] if is_last_release else []
     node, output = salvage(backup, backup.original.data, *flags)
@@ -282,8 +278,8 @@ def test_a_salvage_behind_its_backup_becomes_reverted(start, is_last_release):
 
 @LONG
 @pytest.mark.parametrize("is_behind", [False, True])
-def test_a_salvaged_snapshot_is_compared_with_the_store_that_has_it(start, is_behind):
-    backup = start()
+def test_a_salvaged_snapshot_is_compared_with_the_store_that_has_it(start_backup, is_behind):
+    backup = start_backup()
     if is_behind:
         write(backup.original, "later")
     back_up(backup.original)
@@ -300,8 +296,8 @@ def test_a_plain_restore_refuses_the_flags_of_a_comparison(tmp_path):
 
 
 @LONG
-def test_a_practice_copy_that_ships_to_the_originals_store_is_reported_until_it_is_stopped(start):
-    backup = start()
+def test_a_practice_copy_that_ships_to_the_originals_store_is_reported_until_it_is_stopped(start_backup):
+    backup = start_backup()
     original = backup.original
     seals.stdout_of(backup.try_restore("--at", "latest"))
     copy = backup.copies[-1]

@@ -1,7 +1,5 @@
 """`restore-secret` and `undo` bring back values, but no access that was revoked since."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import json
@@ -20,19 +18,7 @@ from support.marks import LONG
 from support.node import Node, executable, plain_environment
 from support.operator import conclave, refusal
 from support.snapshots import restore_secret
-from support.undo import (
-    POLICY,
-    TAGS,
-    backed_up,  # noqa: F401 - a fixture
-    destroy,
-    moment,
-    notes,
-    parameter_value,
-    put,
-    secret_value,
-    undo,
-    undo_arguments,
-)
+from support.undo import POLICY, TAGS, destroy, moment, notes, parameter_value, put, secret_value, undo, undo_arguments
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("backups")

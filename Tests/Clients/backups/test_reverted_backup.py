@@ -1,8 +1,5 @@
 """A cluster that starts from older disks finds its lost history in its backup."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import shlex
@@ -23,7 +20,7 @@ from support.keys import SHORT
 from support.marks import LONG
 from support.node import Node, executable
 from support.operator import conclave, refusal
-from support.regions import AWAY, Regions
+from support.regions import AWAY, Regions, share_accounts
 from support.release import previous_executable
 from support.reverted_backups import (
     FOREIGN,
@@ -41,25 +38,20 @@ from support.reverted_backups import (
     revert,
     save_snapshots,
     series_of,
-    start,  # noqa: F401
     take_image,
     wait_for_series,
     write,
 )
 from support.s3 import Request, S3Proxy, Store, error
-from support.s3_backups import (
-    proxy,  # noqa: F401
-    store,  # noqa: F401
-)
 from support.snapshots import schedule, wait_until_shipped
-from support.standby import share_accounts, wait_for_value
+from support.standby import wait_for_value
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("backups")
 
 
-def test_a_revert_is_critical_and_the_printed_command_recovers_it(start: Start) -> None:
-    backup = start()
+def test_a_revert_is_critical_and_the_printed_command_recovers_it(start_backup: Start) -> None:
+    backup = start_backup()
     node = backup.original
     lose(node)
     first_codes = {finding["code"] for finding in warnings(node.start())}
@@ -75,8 +67,8 @@ def test_a_revert_is_critical_and_the_printed_command_recovers_it(start: Start) 
 
 @LONG
 @pytest.mark.parametrize("mode", MODES)
-def test_resume_lists_both_sides_and_needs_consent(start: Start, mode: str) -> None:
-    backup = start(mode)
+def test_resume_lists_both_sides_and_needs_consent(start_backup: Start, mode: str) -> None:
+    backup = start_backup(mode)
     node = backup.original
     node.client(service="iam").create_user(UserName="app")
     key = node.client(service="iam").create_access_key(UserName="app")["AccessKey"]["AccessKeyId"]
@@ -115,8 +107,8 @@ def test_resume_lists_both_sides_and_needs_consent(start: Start, mode: str) -> N
 @LONG
 @pytest.mark.parametrize("mode", MODES)
 @pytest.mark.parametrize("outage", ["missing", "unmounted"])
-def test_writing_past_the_backup_does_not_hide_a_revert(start: Start, mode: str, outage: str) -> None:
-    backup = start(mode)
+def test_writing_past_the_backup_does_not_hide_a_revert(start_backup: Start, mode: str, outage: str) -> None:
+    backup = start_backup(mode)
     node, place = backup.original, Path(backup.place)
     lose(node)
     away = place.rename(backup.directory / "away")
@@ -139,8 +131,8 @@ def test_writing_past_the_backup_does_not_hide_a_revert(start: Start, mode: str,
 
 @LONG
 @pytest.mark.parametrize("mode", MODES)
-def test_a_revert_is_noticed_after_new_keys_and_pruning(start: Start, mode: str) -> None:
-    node = start(mode, "--keep", 1).original
+def test_a_revert_is_noticed_after_new_keys_and_pruning(start_backup: Start, mode: str) -> None:
+    node = start_backup(mode, "--keep", 1).original
     take_image(node)
     write(node.start(), "lost")
     command_output(node, "operator", "rotate-keys")
@@ -152,8 +144,10 @@ def test_a_revert_is_noticed_after_new_keys_and_pruning(start: Start, mode: str)
 
 @LONG
 @pytest.mark.parametrize("mode", MODES)
-def test_a_revert_without_a_loss_goes_on_and_a_second_one_finds_the_later_series(start: Start, mode: str) -> None:
-    backup = start(mode)
+def test_a_revert_without_a_loss_goes_on_and_a_second_one_finds_the_later_series(
+    start_backup: Start, mode: str
+) -> None:
+    backup = start_backup(mode)
     node = backup.original
     take_image(node)
     contents(node.start())
@@ -172,8 +166,8 @@ def test_a_revert_without_a_loss_goes_on_and_a_second_one_finds_the_later_series
 
 @LONG
 @pytest.mark.parametrize("end", ["reverted", "mounted", "confirmed"])
-def test_an_empty_store_at_the_start_is_no_all_clear(start: Start, end: str) -> None:
-    backup = start()
+def test_an_empty_store_at_the_start_is_no_all_clear(start_backup: Start, end: str) -> None:
+    backup = start_backup()
     node, place = backup.original, Path(backup.place)
     if end == "reverted":
         lose(node)
@@ -201,21 +195,23 @@ def test_an_empty_store_at_the_start_is_no_all_clear(start: Start, end: str) -> 
 @LONG
 @pytest.mark.parametrize("mode", MODES)
 def test_a_store_that_cannot_be_listed_gets_snapshots(
-    start: Start,
-    store: Store,
-    proxy: S3Proxy,
+    start_backup: Start,
+    s3_store: Store,
+    s3_proxy: S3Proxy,
     mode: str,
 ) -> None:
-    node = start(mode, url=f"s3://{store.new_bucket()}/unlisted", flags=proxy.flags).original
+    node = start_backup(mode, url=f"s3://{s3_store.new_bucket()}/unlisted", flags=s3_proxy.flags).original
     node.kill()
-    proxy.responder = lambda request: error(403, "AccessDenied") if "list-type" in request.query else request.forward()
+    s3_proxy.responder = lambda request: (
+        error(403, "AccessDenied") if "list-type" in request.query else request.forward()
+    )
     save_snapshots(node.start())
     assert "reverted machines" in wait_for_finding(node, "backup-not-pruned")["text"]
 
 
 @LONG
-def test_the_advice_fits_a_revert_and_recovers_one_value(start: Start) -> None:
-    backup = start()
+def test_the_advice_fits_a_revert_and_recovers_one_value(start_backup: Start) -> None:
+    backup = start_backup()
     node = backup.original
     lose(node)
     wait_for_finding(node.start(), REVERTED)
@@ -233,8 +229,8 @@ def test_the_advice_fits_a_revert_and_recovers_one_value(start: Start) -> None:
 
 
 @LONG
-def test_a_file_name_is_no_evidence_of_a_revert(start: Start) -> None:
-    backup = start()
+def test_a_file_name_is_no_evidence_of_a_revert(start_backup: Start) -> None:
+    backup = start_backup()
     node = backup.original
     node.kill()
     [series], segment = series_of(backup), backup.files("log")[-1]
@@ -245,8 +241,8 @@ def test_a_file_name_is_no_evidence_of_a_revert(start: Start) -> None:
 
 
 @LONG
-def test_the_restore_command_reaches_s3(start: Start, store: Store, proxy: S3Proxy) -> None:
-    backup = start(url=f"s3://{store.new_bucket()}/reverted", flags=proxy.flags)
+def test_the_restore_command_reaches_s3(start_backup: Start, s3_store: Store, s3_proxy: S3Proxy) -> None:
+    backup = start_backup(url=f"s3://{s3_store.new_bucket()}/reverted", flags=s3_proxy.flags)
     lose(backup.original)
     wait_for_finding(backup.original.start(), REVERTED)
     wait_for_series(backup, 2)
@@ -261,19 +257,21 @@ def test_the_restore_command_reaches_s3(start: Start, store: Store, proxy: S3Pro
 
 
 @LONG
-def test_an_unreadable_snapshot_is_no_all_clear(start: Start, store: Store, proxy: S3Proxy) -> None:
-    node = start(SNAPSHOTS_ONLY, url=f"s3://{store.new_bucket()}/reverted", flags=proxy.flags).original
+def test_an_unreadable_snapshot_is_no_all_clear(start_backup: Start, s3_store: Store, s3_proxy: S3Proxy) -> None:
+    node = start_backup(SNAPSHOTS_ONLY, url=f"s3://{s3_store.new_bucket()}/reverted", flags=s3_proxy.flags).original
     lose(node)
-    proxy.responder = lambda request: error(403, "AccessDenied") if ".snapshot" in request.target else request.forward()
+    s3_proxy.responder = lambda request: (
+        error(403, "AccessDenied") if ".snapshot" in request.target else request.forward()
+    )
     node.start()
     wait_for(lambda: "may be newer than this cluster" in node.log.read_text(), 30, "the failure")
-    proxy.responder = Request.forward
+    s3_proxy.responder = Request.forward
     wait_for_finding(node, REVERTED)
 
 
 @LONG
-def test_a_revert_during_a_held_upgrade_is_recorded_afterwards(start: Start) -> None:
-    backup = start(binary=previous_executable("--0.11"))
+def test_a_revert_during_a_held_upgrade_is_recorded_afterwards(start_backup: Start) -> None:
+    backup = start_backup(binary=previous_executable("--0.11"))
     node = backup.original
     command_output(node, "cluster", "upgrade", "--hold")
     lose(node)
@@ -360,8 +358,8 @@ def test_a_reverted_standby_goes_on_by_itself(tmp_path: Path) -> None:
 
 @LONG
 @pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
-def test_pruning_waits_after_a_jump_of_the_clock(start: Start) -> None:
-    backup = start("--keep", 1)
+def test_pruning_waits_after_a_jump_of_the_clock(start_backup: Start) -> None:
+    backup = start_backup("--keep", 1)
     node = backup.original
     node.kill()
     start_with_fake_clock(node)
@@ -372,8 +370,8 @@ def test_pruning_waits_after_a_jump_of_the_clock(start: Start) -> None:
 
 
 @LONG
-def test_pruning_waits_for_the_resume_after_a_revert(start: Start) -> None:
-    backup = start("--keep", 1)
+def test_pruning_waits_for_the_resume_after_a_revert(start_backup: Start) -> None:
+    backup = start_backup("--keep", 1)
     node = backup.original
     lose(node)
     wait_for_finding(node.start(), REVERTED)

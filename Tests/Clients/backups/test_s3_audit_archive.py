@@ -1,8 +1,5 @@
 """The audit archive in S3 receives every record, also across failures of the store, and is read without a cluster."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import gzip
@@ -26,7 +23,7 @@ from support.node import MARKER, Node, new_value
 from support.operator import conclave, refusal
 from support.release import previous_executable
 from support.s3 import Reply, Request, S3Proxy, Store, error
-from support.s3_backups import PREFIX, call_many, only_for, proxy, store  # noqa: F401
+from support.s3_backups import PREFIX, call_many, only_for
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("backups", "audit")
@@ -39,26 +36,26 @@ def archived_records(store: Store, bucket: str) -> list[dict]:
 
 
 def test_archive_gets_every_record_across_an_outage_and_a_shutdown(
-    make_node: Callable[..., Node], store: Store, proxy: S3Proxy
+    make_node: Callable[..., Node], s3_store: Store, s3_proxy: S3Proxy
 ) -> None:
-    bucket = store.new_bucket()
-    proxy.responder = lambda _: error(403, "AccessDenied")
-    node = make_node().start(options=["--audit-archive-url", f"s3://{bucket}/trail", *proxy.flags])
+    bucket = s3_store.new_bucket()
+    s3_proxy.responder = lambda _: error(403, "AccessDenied")
+    node = make_node().start(options=["--audit-archive-url", f"s3://{bucket}/trail", *s3_proxy.flags])
     node.client().create_secret(Name="app/db", SecretString=new_value())
     wait_for(lambda: "cannot be forwarded" in node.log.read_text(), 30, "a failed upload")
-    proxy.responder = Request.forward
+    s3_proxy.responder = Request.forward
     wait_for(lambda: "forwarded again" in node.log.read_text(), 60, "the archive")
-    count = len(store.keys(bucket))
+    count = len(s3_store.keys(bucket))
     for _ in range(20):
         node.client().get_secret_value(SecretId="app/db")
     exported = records(node)
-    assert len(store.keys(bucket)) == count, "records wait for a batch"
+    assert len(s3_store.keys(bucket)) == count, "records wait for a batch"
     node.stop()
 
-    events = archived_records(store, bucket)
+    events = archived_records(s3_store, bucket)
     assert events[: len(exported)] == exported and events[-1]["eventName"] == "StopLogging"
     assert [event["conclave"]["record"] for event in events] == list(range(1, len(events) + 1))
-    assert store.keys(bucket)[0].startswith(
+    assert s3_store.keys(bucket)[0].startswith(
         f"trail/{node.region}/{events[0]['eventTime'][:10].replace('-', '/')}/node-1-0000000000000001-"
     )
     assert MARKER not in json.dumps(events)
@@ -66,9 +63,9 @@ def test_archive_gets_every_record_across_an_outage_and_a_shutdown(
 
 @LONG
 def test_write_once_archive_continues_after_a_lost_response(
-    make_node: Callable[..., Node], store: Store, proxy: S3Proxy
+    make_node: Callable[..., Node], s3_store: Store, s3_proxy: S3Proxy
 ) -> None:
-    bucket = store.new_bucket()
+    bucket = s3_store.new_bucket()
     stored = set()
 
     def write_once(request: Request) -> Reply | None:
@@ -78,38 +75,38 @@ def test_write_once_archive_continues_after_a_lost_response(
         reply = request.forward()
         return reply if len(stored) > 1 else None
 
-    proxy.responder = only_for("PutObject", write_once)
-    node = make_node().start(options=["--audit-archive-url", f"s3://{bucket}", *proxy.flags])
+    s3_proxy.responder = only_for("PutObject", write_once)
+    node = make_node().start(options=["--audit-archive-url", f"s3://{bucket}", *s3_proxy.flags])
     wait_for(lambda: len(stored) > 1 or "cannot be forwarded" in node.log.read_text(), 30, "the retry")
     assert "cannot be forwarded" not in node.log.read_text()
     node.stop()
-    [retry] = [key for key in store.keys(bucket) if "-retry-" in key]
-    assert store.read(bucket, retry) == store.read(bucket, retry.partition("-retry-")[0] + ".jsonl.gz")
-    events = archived_records(store, bucket)
+    [retry] = [key for key in s3_store.keys(bucket) if "-retry-" in key]
+    assert s3_store.read(bucket, retry) == s3_store.read(bucket, retry.partition("-retry-")[0] + ".jsonl.gz")
+    events = archived_records(s3_store, bucket)
     assert "StopLogging" in [event["eventName"] for event in events]
     assert {event["conclave"]["record"] for event in events} == set(range(1, events[-1]["conclave"]["record"] + 1))
 
 
 @LONG
 def test_failing_archive_raises_a_finding_and_the_backlog_is_sent_in_batches(
-    make_node: Callable[..., Node], store: Store, proxy: S3Proxy
+    make_node: Callable[..., Node], s3_store: Store, s3_proxy: S3Proxy
 ) -> None:
     node = make_node(options=WATCHED).start()
     bucket = "created-later"
     call_many(node, "GetRandomPassword", 12_000, lambda _: {})
     node.stop()
-    options = ["--audit-archive-url", f"s3://{bucket}", *proxy.flags]
-    proxy.responder = lambda _: error(404, "NoSuchBucket")
+    options = ["--audit-archive-url", f"s3://{bucket}", *s3_proxy.flags]
+    s3_proxy.responder = lambda _: error(404, "NoSuchBucket")
     finding = wait_for_finding(node.start(options=options), "audit-not-forwarded", "archive of node 1")
     assert "create the bucket" in finding["text"] and "'audit-archive-url'" in finding["advice"]
     node.stop()
-    store.client.create_bucket(Bucket=bucket)
-    proxy.responder = Request.forward
+    s3_store.client.create_bucket(Bucket=bucket)
+    s3_proxy.responder = Request.forward
     node.start(options=options)
-    wait_for(lambda: len(archived_records(store, bucket)) > 12_000, 120, "the backlog", every=1)
+    wait_for(lambda: len(archived_records(s3_store, bucket)) > 12_000, 120, "the backlog", every=1)
     node.stop()
-    numbers = [event["conclave"]["record"] for event in archived_records(store, bucket)]
-    assert numbers == list(range(1, len(numbers) + 1)) and 3 <= len(store.keys(bucket)) <= 6
+    numbers = [event["conclave"]["record"] for event in archived_records(s3_store, bucket)]
+    assert numbers == list(range(1, len(numbers) + 1)) and 3 <= len(s3_store.keys(bucket)) <= 6
 
 
 DAY = 86_400_000
@@ -157,8 +154,8 @@ class Archive:
 
 
 @pytest.fixture
-def archive(store: Store, proxy: S3Proxy) -> Archive:
-    return Archive(store, proxy)
+def archive(s3_store: Store, s3_proxy: S3Proxy) -> Archive:
+    return Archive(s3_store, s3_proxy)
 
 
 def compressed(events: list[dict]) -> bytes:
@@ -299,16 +296,16 @@ def test_search_says_when_the_archive_begins_too_late(archive: Archive) -> None:
 
 
 @LONG
-def test_search_reads_only_the_days_that_it_needs(archive: Archive, proxy: S3Proxy) -> None:
+def test_search_reads_only_the_days_that_it_needs(archive: Archive, s3_proxy: S3Proxy) -> None:
     # Record 4 began before midnight, and ended after record 3.
     days = [([1, 2], 0), ([3], 1), ([4], 0), ([5, 6], 1), ([7, 8], 2)]
     for numbers, day in days:
         archive.add(make_events(numbers, start=START + day * DAY))
 
     def search(*options: object) -> tuple[list[int], set[str]]:
-        proxy.seen.clear()
+        s3_proxy.seen.clear()
         numbers = [event["conclave"]["record"] for event in archive.records("search", *options)]
-        return numbers, {request.target.split("/")[-2] for request in proxy.seen if request.operation == "GetObject"}
+        return numbers, {request.target.split("/")[-2] for request in s3_proxy.seen if request.operation == "GetObject"}
 
     assert search("--since", "2026-02-01", "--until", "2026-02-02") == ([3, 5, 6], {"01"})
     assert search("--limit", 1) == ([8], {"02"})
@@ -358,17 +355,17 @@ def test_missing_altered_and_foreign_objects_are_named(archive: Archive) -> None
 
 
 @LONG
-def test_unreadable_objects_and_wrong_arguments_are_reported(archive: Archive, proxy: S3Proxy) -> None:
+def test_unreadable_objects_and_wrong_arguments_are_reported(archive: Archive, s3_proxy: S3Proxy) -> None:
     assert "holds no audit archive" in refusal(archive.run("verify"))
     assert "only one of them" in refusal(archive.run("search", "--data-dir", "unused"))
-    assert "give its address too" in refusal(conclave("audit", "search", *proxy.flags))
+    assert "give its address too" in refusal(conclave("audit", "search", *s3_proxy.flags))
     names = [archive.add(make_events([number])) for number in (1, 2, 3)]
-    proxy.responder = lambda request: (
+    s3_proxy.responder = lambda request: (
         error(403, "InvalidObjectState") if names[1] in request.target else request.forward()
     )
     [report] = archive.verify(2)["nodes"]
     assert report["state"] == "unchecked" and [finding["object"] for finding in report["findings"]] == [names[1]]
-    proxy.responder = lambda _: error(403, "AccessDenied")
+    s3_proxy.responder = lambda _: error(403, "AccessDenied")
     done = archive.run("verify")
     assert done.returncode == 2 and "NOT CHECKED" in refusal(done)
 

@@ -1,8 +1,5 @@
 """Scheduled snapshots in S3: saving, pruning and restoring, also while the store fails."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -19,7 +16,7 @@ from support.marks import LONG
 from support.node import MARKER, Node, new_value
 from support.operator import conclave, refusal
 from support.s3 import KEY_ID, Reply, Request, Responder, Store, error
-from support.s3_backups import KEPT, PREFIX, Saver, only_for, snapshot, store  # noqa: F401
+from support.s3_backups import KEPT, PREFIX, Saver, only_for, snapshot
 from support.snapshots import drill, schedule
 from support.waiting import wait_for
 
@@ -34,15 +31,15 @@ def is_download(request: Request) -> bool:
 
 
 @pytest.fixture(scope="module")
-def shared_saver(store: Store, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Saver]:
-    made = Saver(store, tmp_path_factory.mktemp("saver"))
+def shared_saver(s3_store: Store, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Saver]:
+    made = Saver(s3_store, tmp_path_factory.mktemp("saver"))
     try:
         made.begin()
         yield made
     finally:
         made.node.end()
         made.proxy.end()
-    assert store.secret not in made.node.log.read_text()
+    assert s3_store.secret not in made.node.log.read_text()
 
 
 @pytest.fixture

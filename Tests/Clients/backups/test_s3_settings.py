@@ -1,8 +1,5 @@
 """S3 settings: credentials, encryption, addressing, and the errors that wrong settings cause."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import os
@@ -16,7 +13,7 @@ from support.marks import LONG
 from support.node import Node
 from support.operator import conclave, refusal
 from support.s3 import ROLE, Reply, S3Proxy, Store, error
-from support.s3_backups import only_for, proxy, snapshot, store  # noqa: F401
+from support.s3_backups import only_for, snapshot
 from support.snapshots import drill, schedule
 from support.waiting import wait_for
 
@@ -25,22 +22,22 @@ pytestmark = pytest.mark.about("backups", "audit")
 
 @LONG
 def test_web_identity_works_without_an_access_key(
-    make_node: Callable[..., Node], store: Store, proxy: S3Proxy, tmp_path: Path
+    make_node: Callable[..., Node], s3_store: Store, s3_proxy: S3Proxy, tmp_path: Path
 ) -> None:
-    bucket = store.new_bucket()
+    bucket = s3_store.new_bucket()
     token = tmp_path / "token"
-    token.write_text(store.provider.token())
-    node = make_node(options=["--snapshot-url", f"s3://{bucket}", *proxy.endpoint_flags])
+    token.write_text(s3_store.provider.token())
+    node = make_node(options=["--snapshot-url", f"s3://{bucket}", *s3_proxy.endpoint_flags])
     node.start(environment={"AWS_ROLE_ARN": ROLE, "AWS_WEB_IDENTITY_TOKEN_FILE": str(token)})
     schedule(node, "--every", "1d")
     wait_for(lambda: "proved_at" in schedule(node), 60, "a snapshot and its drill", every=0.2)
     # Tasks that start together may each fetch credentials; later requests reuse them.
-    seen_count = len(proxy.seen)
+    seen_count = len(s3_proxy.seen)
     assert drill(node).returncode == 0
-    assert proxy.seen[seen_count:] and all(request.operation != "STS" for request in proxy.seen[seen_count:])
+    assert s3_proxy.seen[seen_count:] and all(request.operation != "STS" for request in s3_proxy.seen[seen_count:])
     node.stop()
-    calls = [request for request in proxy.seen if request.operation != "STS"]
-    assert all(request.headers.get("user-agent") for request in proxy.seen), (
+    calls = [request for request in s3_proxy.seen if request.operation != "STS"]
+    assert all(request.headers.get("user-agent") for request in s3_proxy.seen), (
         "some firewalls refuse requests without one"
     )
     assert all("x-amz-security-token" in request.headers for request in calls)
@@ -48,15 +45,15 @@ def test_web_identity_works_without_an_access_key(
     listing = [
         "list",
         f"s3://{bucket}",
-        *proxy.endpoint_flags,
+        *s3_proxy.endpoint_flags,
         "--s3-role-arn",
         ROLE,
         "--s3-web-identity-token-file",
         token,
     ]
-    assert [entry["file"] for entry in snapshot(*listing)["snapshots"]] == store.keys(bucket, "conclave-")
-    proxy.responder = only_for("STS", lambda _: error(400, "InvalidIdentityToken"))
-    assert f"STS at {proxy.url} refuses: InvalidIdentityToken" in refusal(conclave("operator", "snapshot", *listing))
+    assert [entry["file"] for entry in snapshot(*listing)["snapshots"]] == s3_store.keys(bucket, "conclave-")
+    s3_proxy.responder = only_for("STS", lambda _: error(400, "InvalidIdentityToken"))
+    assert f"STS at {s3_proxy.url} refuses: InvalidIdentityToken" in refusal(conclave("operator", "snapshot", *listing))
 
 
 ENCRYPTION = "x-amz-server-side-encryption"
@@ -96,11 +93,11 @@ def save_and_archive(node: Node, store: Store, bucket: str, options: list[str], 
     ],
 )
 def test_only_requests_that_create_an_object_ask_for_encryption(
-    make_node: Callable[..., Node], store: Store, proxy: S3Proxy, options: list[str], required: dict
+    make_node: Callable[..., Node], s3_store: Store, s3_proxy: S3Proxy, options: list[str], required: dict
 ) -> None:
-    proxy.responder = lambda request: request.forward_to(request.target)
-    save_and_archive(make_node(), store, store.new_bucket(), [*proxy.flags, *options])
-    for request in proxy.seen:
+    s3_proxy.responder = lambda request: request.forward_to(request.target)
+    save_and_archive(make_node(), s3_store, s3_store.new_bucket(), [*s3_proxy.flags, *options])
+    for request in s3_proxy.seen:
         sent = {name: value for name, value in request.headers.items() if name.startswith(ENCRYPTION)}
         assert sent == (required if request.operation in ("CreateMultipartUpload", "PutObject") else {}), (
             request.operation
@@ -109,19 +106,21 @@ def test_only_requests_that_create_an_object_ask_for_encryption(
 
 
 @LONG
-def test_endpoint_url_may_have_a_path(make_node: Callable[..., Node], store: Store, proxy: S3Proxy) -> None:
-    bucket = store.new_bucket()
+def test_endpoint_url_may_have_a_path(make_node: Callable[..., Node], s3_store: Store, s3_proxy: S3Proxy) -> None:
+    bucket = s3_store.new_bucket()
     path = "/storage/v1/s3"
-    proxy.responder = lambda request: request.forward_to(request.target.removeprefix(path))
-    save_and_archive(make_node(), store, bucket, ["--s3-endpoint-url", f"{proxy.url}{path}/", *proxy.flags[2:]])
-    assert all(request.target.startswith(f"{path}/{bucket}") for request in proxy.seen)
+    s3_proxy.responder = lambda request: request.forward_to(request.target.removeprefix(path))
+    save_and_archive(
+        make_node(), s3_store, bucket, ["--s3-endpoint-url", f"{s3_proxy.url}{path}/", *s3_proxy.flags[2:]]
+    )
+    assert all(request.target.startswith(f"{path}/{bucket}") for request in s3_proxy.seen)
 
 
 @LONG
 @pytest.mark.parametrize("path", ["", "/s3"], ids=["without a path", "with a path"])
 def test_virtual_addressing_names_the_bucket_in_the_host(
     make_node: Callable[..., Node],
-    store: Store,
+    s3_store: Store,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     request: pytest.FixtureRequest,
@@ -129,23 +128,23 @@ def test_virtual_addressing_names_the_bucket_in_the_host(
 ) -> None:
     if not can_change_hosts():
         pytest.skip("names for one process need root")
-    bucket = store.new_bucket()
+    bucket = s3_store.new_bucket()
     hosts = tmp_path / "hosts"
     hosts.write_text(f"127.0.0.1 localhost {bucket}.localhost\n")
-    monkeypatch.setattr(store, "certificate", store.authority.issue("virtual", hosts=f"DNS:{bucket}.localhost"))
-    gate = S3Proxy(store)
+    monkeypatch.setattr(s3_store, "certificate", s3_store.authority.issue("virtual", hosts=f"DNS:{bucket}.localhost"))
+    gate = S3Proxy(s3_store)
     request.addfinalizer(gate.end)
     gate.responder = lambda sent: sent.forward_to(f"/{bucket}" + sent.target.removeprefix(path).replace("/?", "?"))
     endpoint = f"localhost:{gate.server_address[1]}"
     options = ["--s3-endpoint-url", f"https://{endpoint}{path}", *gate.flags[2:], "--s3-addressing-style", "virtual"]
-    save_and_archive(make_node(), store, bucket, options, through=with_hosts(hosts))
+    save_and_archive(make_node(), s3_store, bucket, options, through=with_hosts(hosts))
     assert all(
         sent.headers["host"] == f"{bucket}.{endpoint}" and sent.target.startswith(path) and bucket not in sent.target
         for sent in gate.seen
     )
 
 
-def test_a_refusal_names_the_setting_that_the_store_requires(proxy: S3Proxy) -> None:
+def test_a_refusal_names_the_setting_that_the_store_requires(s3_proxy: S3Proxy) -> None:
     denial = (
         f"User: {ROLE}/{'session' * 9} is not authorized to perform: s3:PutObject on "
         f"resource: arn:aws:s3:::bucket/{'folder/' * 12} "
@@ -165,31 +164,38 @@ def test_a_refusal_names_the_setting_that_the_store_requires(proxy: S3Proxy) -> 
         ),
     ]:
         reply = Reply(403, {}, f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode())
-        proxy.responder = lambda _, reply=reply: reply
-        output = refusal(conclave("operator", "snapshot", "list", "s3://bucket", *proxy.flags))
+        s3_proxy.responder = lambda _, reply=reply: reply
+        output = refusal(conclave("operator", "snapshot", "list", "s3://bucket", *s3_proxy.flags))
         assert message in output and advice in output
 
 
-def test_snapshot_commands_report_the_cause_of_s3_errors(store: Store, proxy: S3Proxy, tmp_path: Path) -> None:
-    bucket = store.new_bucket()
+def test_snapshot_commands_report_the_cause_of_s3_errors(s3_store: Store, s3_proxy: S3Proxy, tmp_path: Path) -> None:
+    bucket = s3_store.new_bucket()
     key = tmp_path / "seal.key"
     key.write_bytes(os.urandom(32))
     key.chmod(0o600)
     for cluster in ("aaaaaaaa", "bbbbbbbb"):
-        store.client.put_object(
+        s3_store.client.put_object(
             Bucket=bucket, Key=f"two/conclave-{cluster}-1-20260101T000000Z.snapshot", Body=b"no snapshot"
         )
     # A restored copy began its own schedule on 31 January, while the original cluster kept saving snapshots.
     for name in ("1-20260201T000000Z", "697e0a00-20260202T000000Z"):
-        store.client.put_object(Bucket=bucket, Key=f"copied/conclave-aaaaaaaa-{name}.snapshot", Body=b"no snapshot")
-    restore = ["--data-dir", tmp_path / "new", "--seal-key-file", key, *proxy.flags]
+        s3_store.client.put_object(Bucket=bucket, Key=f"copied/conclave-aaaaaaaa-{name}.snapshot", Body=b"no snapshot")
+    restore = ["--data-dir", tmp_path / "new", "--seal-key-file", key, *s3_proxy.flags]
     for arguments, reason in [
-        (["list", "/mnt/backups", *proxy.flags], "is neither a directory nor an address like s3://"),
-        (["list", f"s3://{bucket}/a/../b", *proxy.flags], "'..'"),
-        (["list", "s3://no-such-bucket", *proxy.flags], "NoSuchBucket"),
-        (["list", f"s3://{bucket}", *proxy.endpoint_flags], "no credentials for S3"),
+        (["list", "/mnt/backups", *s3_proxy.flags], "is neither a directory nor an address like s3://"),
+        (["list", f"s3://{bucket}/a/../b", *s3_proxy.flags], "'..'"),
+        (["list", "s3://no-such-bucket", *s3_proxy.flags], "NoSuchBucket"),
+        (["list", f"s3://{bucket}", *s3_proxy.endpoint_flags], "no credentials for S3"),
         (
-            ["list", f"s3://{bucket}", "--s3-endpoint-url", proxy.url, "--s3-credentials-file", store.credentials],
+            [
+                "list",
+                f"s3://{bucket}",
+                "--s3-endpoint-url",
+                s3_proxy.url,
+                "--s3-credentials-file",
+                s3_store.credentials,
+            ],
             "s3-ca-file",
         ),
         (["restore", f"s3://{bucket}/two", *restore], "end the address with '/'"),
@@ -205,37 +211,43 @@ def test_snapshot_commands_report_the_cause_of_s3_errors(store: Store, proxy: S3
         (Reply(200, {}, b"<html>Sign in</html>"), "does not answer as S3 does"),
         (error(403, "A\x1b[2J\nB"), "refuses: A"),
     ]:
-        proxy.responder = lambda _, reply=reply: reply
-        message = refusal(conclave("operator", "snapshot", "list", f"s3://{bucket}", *proxy.flags))
+        s3_proxy.responder = lambda _, reply=reply: reply
+        message = refusal(conclave("operator", "snapshot", "list", f"s3://{bucket}", *s3_proxy.flags))
         assert reason in message and "\x1b" not in message
 
 
-def test_check_rejects_invalid_s3_settings(proxy: S3Proxy, tmp_path: Path) -> None:
+def test_check_rejects_invalid_s3_settings(s3_proxy: S3Proxy, tmp_path: Path) -> None:
     url = ["--snapshot-url", "s3://bucket"]
     for options, reason in [
-        ([*url, "--snapshot-directory", tmp_path, *proxy.flags], "exclude each other"),
+        ([*url, "--snapshot-directory", tmp_path, *s3_proxy.flags], "exclude each other"),
         (["--snapshot-directory", "s3://bucket"], "give it as snapshot-url"),
-        ([*url, "--s3-endpoint-url", proxy.url.replace("https", "http")], "needs https"),
+        ([*url, "--s3-endpoint-url", s3_proxy.url.replace("https", "http")], "needs https"),
         (
             [
                 "--audit-archive-url",
                 "s3://bucket",
-                *proxy.endpoint_flags,
+                *s3_proxy.endpoint_flags,
                 "--s3-web-identity-token-file",
                 tmp_path / "token",
             ],
             "give s3-role-arn",
         ),
-        ([*url, *proxy.flags, "--s3-addressing-style", "auto"], "neither path nor virtual"),
+        ([*url, *s3_proxy.flags, "--s3-addressing-style", "auto"], "neither path nor virtual"),
         (
-            [*url, "--s3-endpoint-url", "https://127.0.0.1:9", *proxy.flags[2:], "--s3-addressing-style", "virtual"],
+            [*url, "--s3-endpoint-url", "https://127.0.0.1:9", *s3_proxy.flags[2:], "--s3-addressing-style", "virtual"],
             "needs a DNS name",
         ),
-        ([*url, *proxy.flags, "--s3-server-side-encryption", "aes256"], "not one of AES256, aws:kms and aws:kms:dsse"),
-        ([*url, *proxy.flags, "--s3-kms-key-id", "key\rx-other:1"], "not the id or ARN of a key"),
-        ([*url, *proxy.flags, "--s3-server-side-encryption", "AES256", "--s3-kms-key-id", KMS_KEY], "does not go with"),
+        (
+            [*url, *s3_proxy.flags, "--s3-server-side-encryption", "aes256"],
+            "not one of AES256, aws:kms and aws:kms:dsse",
+        ),
+        ([*url, *s3_proxy.flags, "--s3-kms-key-id", "key\rx-other:1"], "not the id or ARN of a key"),
+        (
+            [*url, *s3_proxy.flags, "--s3-server-side-encryption", "AES256", "--s3-kms-key-id", KMS_KEY],
+            "does not go with",
+        ),
         *(
-            ([*url, "--s3-endpoint-url", proxy.url + path], "is not an address like")
+            ([*url, "--s3-endpoint-url", s3_proxy.url + path], "is not an address like")
             for path in ("/a/../b", "/s3?a=b", "/a b", "/a%2Fb")
         ),
     ]:

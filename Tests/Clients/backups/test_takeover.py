@@ -1,6 +1,5 @@
 """Every node proves that it could take over the backup."""
 
-# ruff: noqa: F811
 from __future__ import annotations
 
 import os
@@ -19,7 +18,7 @@ from support.marks import LONG
 from support.node import Node, executable, new_value
 from support.operator import conclave, refusal
 from support.s3 import Reply, Request, S3Proxy, error
-from support.s3_backups import only_for, proxy, store  # noqa: F401
+from support.s3_backups import only_for
 from support.snapshots import schedule, wait_until_shipped
 from support.waiting import wait_for
 
@@ -83,8 +82,10 @@ def test_follower_with_another_uid_is_reported_until_the_advice_is_followed(publ
     wait_for(lambda: not list(share.backing.rglob("probe-*")), 10, "the probes to leave no file")
 
 
-def test_follower_proves_its_right_to_write_and_leaves_nothing_in_the_bucket(proxy: S3Proxy, tmp_path, request) -> None:
-    store = proxy.store
+def test_follower_proves_its_right_to_write_and_leaves_nothing_in_the_bucket(
+    s3_proxy: S3Proxy, tmp_path, request
+) -> None:
+    store = s3_proxy.store
     bucket = store.new_bucket()
     store.client.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
     denied = {"CreateMultipartUpload"}
@@ -94,10 +95,10 @@ def test_follower_proves_its_right_to_write_and_leaves_nothing_in_the_bucket(pro
         return error(403, "AccessDenied") if is_denied else request.forward()
 
     def count(operation: str) -> int:
-        return sum("/changes/probe-" in seen.target and seen.operation == operation for seen in list(proxy.seen))
+        return sum("/changes/probe-" in seen.target and seen.operation == operation for seen in list(s3_proxy.seen))
 
-    proxy.responder = deny_probes
-    cluster = Cluster(tmp_path, options=[*OPTIONS, "--snapshot-url", f"s3://{bucket}/a", *proxy.flags])
+    s3_proxy.responder = deny_probes
+    cluster = Cluster(tmp_path, options=[*OPTIONS, "--snapshot-url", f"s3://{bucket}/a", *s3_proxy.flags])
     request.addfinalizer(cluster.end)
     leader, [follower] = cluster.start(2).leader_and_others()
     begin_backup(leader)
@@ -117,19 +118,19 @@ def test_follower_proves_its_right_to_write_and_leaves_nothing_in_the_bucket(pro
     assert "node_problem" not in schedule(follower) and count("CreateMultipartUpload") == probes
 
 
-def test_archived_snapshot_is_reported_and_a_restore_says_what_to_do(proxy: S3Proxy, make_node, tmp_path) -> None:
-    url = f"s3://{proxy.store.new_bucket()}/a/"
-    node = make_node(options=[*OPTIONS, "--snapshot-url", url, *proxy.flags]).start()
+def test_archived_snapshot_is_reported_and_a_restore_says_what_to_do(s3_proxy: S3Proxy, make_node, tmp_path) -> None:
+    url = f"s3://{s3_proxy.store.new_bucket()}/a/"
+    node = make_node(options=[*OPTIONS, "--snapshot-url", url, *s3_proxy.flags]).start()
     begin_backup(node)
-    proxy.responder = only_for(
+    s3_proxy.responder = only_for(
         "GetObject", lambda get: error(403, "InvalidObjectState") if get.target.endswith(".snapshot") else get.forward()
     )
     text = wait_for_finding(node, "backup-missing")["text"]
     assert "cannot be restored" in text and "aws s3api restore-object" in text
     name = text.split("'")[1]
-    restore = ["operator", "snapshot", "restore", "--seal-key-file", node.data / "seal.key", *proxy.flags]
+    restore = ["operator", "snapshot", "restore", "--seal-key-file", node.data / "seal.key", *s3_proxy.flags]
     for source in ([url], [url, "--at", "latest"], [name]):
         said = refusal(conclave(*restore, *source, "--data-dir", tmp_path / "new"))
         assert name in said and "aws s3api restore-object" in said
-    proxy.responder = Request.forward
+    s3_proxy.responder = Request.forward
     wait_for_no_finding(node, "backup-missing")

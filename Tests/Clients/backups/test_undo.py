@@ -16,25 +16,14 @@ from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.node import MARKER, Node, new_value
 from support.operator import conclave, refusal
-from support.undo import (
-    POLICY,
-    TAGS,
-    backed_up,  # noqa: F401 - a fixture
-    moment,
-    parameter_value,
-    put,
-    secret_value,
-    undo,
-    undo_arguments,
-    undo_at_prompt,
-)
+from support.undo import POLICY, TAGS, moment, parameter_value, put, secret_value, undo, undo_arguments, undo_at_prompt
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("backups")
 
 
 @LONG
-def test_one_command_undoes_a_script_that_damaged_200_secrets_and_200_parameters(backed_up: Node) -> None:  # noqa: F811
+def test_one_command_undoes_a_script_that_damaged_200_secrets_and_200_parameters(backed_up: Node) -> None:
     sm = backed_up.client()
     ssm = backed_up.client(service="ssm")
     values = {f"app/{number}": new_value() for number in range(200)}
@@ -74,7 +63,7 @@ def test_one_command_undoes_a_script_that_damaged_200_secrets_and_200_parameters
 
 
 @LONG
-def test_undo_restores_labels_and_deletions_and_lists_the_rest(backed_up: Node) -> None:  # noqa: F811
+def test_undo_restores_labels_and_deletions_and_lists_the_rest(backed_up: Node) -> None:
     sm = backed_up.client()
     ssm = backed_up.client(service="ssm")
     kms = backed_up.client(service="kms")
@@ -130,7 +119,7 @@ def test_undo_restores_labels_and_deletions_and_lists_the_rest(backed_up: Node) 
     admin_output(backed_up, "cluster", "verify")
 
 
-def test_undo_of_a_principal_keeps_the_changes_of_others(backed_up: Node) -> None:  # noqa: F811
+def test_undo_of_a_principal_keeps_the_changes_of_others(backed_up: Node) -> None:
     sm = backed_up.client()
     script = user_clients(backed_up, "secretsmanager:*")
     for name in ("before", "after", "deleted", "other"):
@@ -154,7 +143,7 @@ def test_undo_of_a_principal_keeps_the_changes_of_others(backed_up: Node) -> Non
 
 @LONG
 @pytest.mark.parametrize("source", [[], ["--versions-only"]], ids=["backup", "versions"])
-def test_a_name_selects_one_caller_and_is_refused_if_shared(backed_up: Node, source: list[str]) -> None:  # noqa: F811
+def test_a_name_selects_one_caller_and_is_refused_if_shared(backed_up: Node, source: list[str]) -> None:
     iam = backed_up.client(service="iam")
     trust = document("sts:AssumeRole", Principal={"AWS": backed_up.account})
     role = iam.create_role(RoleName="deploy", AssumeRolePolicyDocument=trust)["Role"]["Arn"]
@@ -176,7 +165,7 @@ def test_a_name_selects_one_caller_and_is_refused_if_shared(backed_up: Node, sou
 
 
 @LONG
-def test_a_role_matches_its_sessions(backed_up: Node) -> None:  # noqa: F811
+def test_a_role_matches_its_sessions(backed_up: Node) -> None:
     iam = backed_up.client(service="iam")
     trust = document("sts:AssumeRole", Principal={"AWS": backed_up.account})
     role = iam.create_role(RoleName="deploy", Path="/ci/", AssumeRolePolicyDocument=trust)["Role"]["Arn"]
@@ -202,7 +191,7 @@ def test_a_role_matches_its_sessions(backed_up: Node) -> None:  # noqa: F811
 
 
 @LONG
-def test_a_change_after_the_plan_is_kept(backed_up: Node) -> None:  # noqa: F811
+def test_a_change_after_the_plan_is_kept(backed_up: Node) -> None:
     sm = backed_up.client()
     ssm = backed_up.client(service="ssm")
     for name in ("changed", "deleted", "unchanged"):
@@ -225,7 +214,7 @@ def test_a_change_after_the_plan_is_kept(backed_up: Node) -> None:  # noqa: F811
 
 
 @LONG
-def test_the_same_command_finishes_an_interrupted_undo(backed_up: Node) -> None:  # noqa: F811
+def test_the_same_command_finishes_an_interrupted_undo(backed_up: Node) -> None:
     sm = backed_up.client()
     names = [f"s{number:02}" for number in range(20)]
     for name in names:
@@ -258,7 +247,7 @@ def test_the_same_command_finishes_an_interrupted_undo(backed_up: Node) -> None:
 
 
 @LONG
-def test_restore_secret_at_a_time_and_a_damaged_backup(backed_up: Node, tmp_path: Path) -> None:  # noqa: F811
+def test_restore_secret_at_a_time_and_a_damaged_backup(backed_up: Node, tmp_path: Path) -> None:
     ssm = backed_up.client(service="ssm")
     backed_up.client().create_secret(Name="db", SecretString="good")
     put(ssm, "/app/url", "good", Tags=TAGS)

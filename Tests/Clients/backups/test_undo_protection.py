@@ -21,7 +21,6 @@ from support.release import previous_executable
 from support.undo import (
     POLICY,
     TAGS,
-    backed_up,  # noqa: F401 - a fixture
     destroy,
     moment,
     notes,
@@ -38,7 +37,7 @@ pytestmark = pytest.mark.about("backups")
 
 
 @LONG
-def test_the_plan_names_weaker_protection_and_what_is_left_out(backed_up: Node) -> None:  # noqa: F811
+def test_the_plan_names_weaker_protection_and_what_is_left_out(backed_up: Node) -> None:
     sm = backed_up.client()
     ssm = backed_up.client(service="ssm")
     key = make_key(backed_up)
@@ -93,7 +92,7 @@ def test_the_plan_names_weaker_protection_and_what_is_left_out(backed_up: Node) 
 
 
 @LONG
-def test_a_second_run_keeps_the_protection_of_a_recreated_secret(backed_up: Node) -> None:  # noqa: F811
+def test_a_second_run_keeps_the_protection_of_a_recreated_secret(backed_up: Node) -> None:
     sm = backed_up.client()
     sm.create_secret(Name="keyed", SecretString="good", KmsKeyId=make_key(backed_up))
     sm.create_secret(Name="empty")
@@ -111,7 +110,7 @@ def test_a_second_run_keeps_the_protection_of_a_recreated_secret(backed_up: Node
 
 
 @LONG
-def test_a_secret_that_a_client_changes_while_it_is_recreated_keeps_its_key(backed_up: Node) -> None:  # noqa: F811
+def test_a_secret_that_a_client_changes_while_it_is_recreated_keeps_its_key(backed_up: Node) -> None:
     sm = backed_up.client()
     key = make_key(backed_up)
     names = [f"s{number}" for number in range(4)]
@@ -141,7 +140,7 @@ def test_a_secret_that_a_client_changes_while_it_is_recreated_keeps_its_key(back
 
 
 @LONG
-def test_a_policy_that_a_client_sets_during_the_recreation_is_kept(backed_up: Node) -> None:  # noqa: F811
+def test_a_policy_that_a_client_sets_during_the_recreation_is_kept(backed_up: Node) -> None:
     sm = backed_up.client()
     names = [f"s{number:02}" for number in range(48)]
     for name in names:
@@ -175,7 +174,7 @@ def test_a_policy_that_a_client_sets_during_the_recreation_is_kept(backed_up: No
 
 
 @LONG
-def test_a_recreated_secret_has_room_for_new_versions(backed_up: Node) -> None:  # noqa: F811
+def test_a_recreated_secret_has_room_for_new_versions(backed_up: Node) -> None:
     sm = backed_up.client()
     sm.create_secret(Name="busy", SecretString="0")
     for number in range(1, 100):
@@ -190,7 +189,7 @@ def test_a_recreated_secret_has_room_for_new_versions(backed_up: Node) -> None: 
 
 
 @LONG
-def test_undo_and_restore_with_a_deleted_kms_key(backed_up: Node) -> None:  # noqa: F811
+def test_undo_and_restore_with_a_deleted_kms_key(backed_up: Node) -> None:
     sm = backed_up.client()
     ssm = backed_up.client(service="ssm")
     key = make_key(backed_up)
@@ -245,7 +244,7 @@ def test_undo_and_restore_with_a_deleted_kms_key(backed_up: Node) -> None:  # no
 
 
 @LONG
-def test_undo_keeps_the_items_of_several_accounts_apart(backed_up: Node) -> None:  # noqa: F811
+def test_undo_keeps_the_items_of_several_accounts_apart(backed_up: Node) -> None:
     other = new_account_root(backed_up)
     clients = {
         backed_up.account: (backed_up.client(), backed_up.client(service="ssm")),
@@ -271,7 +270,7 @@ def test_undo_keeps_the_items_of_several_accounts_apart(backed_up: Node) -> None
 
 
 @LONG
-def test_the_version_history_reverts_only_to_a_version_that_it_can_identify(backed_up: Node) -> None:  # noqa: F811
+def test_the_version_history_reverts_only_to_a_version_that_it_can_identify(backed_up: Node) -> None:
     sm = backed_up.client()
     for name in ("original", "rotated", "plain", "labelled"):
         sm.create_secret(Name=name, SecretString="stale")
@@ -304,7 +303,7 @@ def test_the_version_history_reverts_only_to_a_version_that_it_can_identify(back
 
 
 @LONG
-def test_a_change_file_that_is_a_symbolic_link_is_refused(backed_up: Node, tmp_path: Path) -> None:  # noqa: F811
+def test_a_change_file_that_is_a_symbolic_link_is_refused(backed_up: Node, tmp_path: Path) -> None:
     since = moment()
     backed_up.client().create_secret(Name="db", SecretString="good")
     undo(backed_up, since, "--dry-run")

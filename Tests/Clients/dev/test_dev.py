@@ -1,8 +1,5 @@
 """`conclave dev`, as used by somebody who has just installed the program."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -20,7 +17,7 @@ from typing import Any
 
 import pytest
 
-from support.dev import Dev, dev, is_running  # noqa: F401
+from support.dev import Dev, is_running
 from support.marks import LONG
 from support.node import START_SECONDS, STOP_SECONDS, executable, plain_environment
 from support.operator import conclave, refusal

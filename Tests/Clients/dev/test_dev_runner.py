@@ -1,8 +1,5 @@
 """The function runner that `conclave dev` starts beside its cluster."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import os
@@ -16,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from support.dev import TOOLS, Dev, dev, is_running  # noqa: F401
+from support.dev import TOOLS, Dev, is_running
 from support.marks import LONG
 from support.node import REPOSITORY, START_SECONDS, executable, plain_environment
 from support.sandbox import require_sandbox

@@ -20,7 +20,6 @@ import pytest
 from support.marks import LONG
 from support.operator import conclave
 from support.regions import AWAY, HOME
-from support.standby import standby  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("entrypoint", "kernel")
@@ -191,7 +190,7 @@ def test_nothing_is_deleted_in_a_dry_run_or_without_consent(node, sm, secret, na
 
 
 @LONG
-def test_released_previews_exit_with_0_and_say_that_nothing_was_changed(standby):  # noqa: F811
+def test_released_previews_exit_with_0_and_say_that_nothing_was_changed(standby):
     def check_previews(node, *words):
         for output in ("text", "json"):
             for flags in (["--dry-run", "--accept-data-loss"], ["--dry-run"], []):

@@ -15,10 +15,8 @@ from support.marks import LONG
 from support.operator import conclave, refusal
 from support.regions import AWAY
 from support.snapshots import schedule
-from support.standby import standby  # noqa: F401
-from support.undo import backed_up, moment, parameter_value, put, undo, undo_arguments  # noqa: F401
+from support.undo import moment, parameter_value, put, undo, undo_arguments
 from support.waiting import wait_for
-from support.watch import watch  # noqa: F401
 
 pytestmark = pytest.mark.about("backups", "audit", "everyday")
 
@@ -142,7 +140,7 @@ def test_times_that_date_prints_are_understood(own_node):
 
 
 @LONG
-def test_a_schedule_does_not_change_to_what_may_be_months(backed_up):  # noqa: F811
+def test_a_schedule_does_not_change_to_what_may_be_months(backed_up):
     monthly = ["operator", "snapshot", "schedule", "--every", "1M", "--data-dir", backed_up.data]
     assert "1m for minutes, or 30d" in refusal(conclave(*monthly))
     assert schedule(backed_up)["interval_seconds"] == 3600
@@ -157,7 +155,7 @@ def test_a_duration_beyond_the_limit_is_refused_in_days(node):
 
 
 @LONG
-def test_undo_and_restore_understand_selections(backed_up):  # noqa: F811
+def test_undo_and_restore_understand_selections(backed_up):
     node = backed_up
     create_items(node)
     since = moment()
@@ -179,7 +177,7 @@ def test_undo_and_restore_understand_selections(backed_up):  # noqa: F811
 
 
 @LONG
-def test_repeated_audit_filters_add_up(backed_up):  # noqa: F811
+def test_repeated_audit_filters_add_up(backed_up):
     create_items(backed_up)
     created = ["--action", "CreateSecret"]
     wait_for(lambda: len(records(backed_up, *created)) == 3, 60, "the records")
@@ -228,7 +226,7 @@ def test_a_folder_in_a_policy_becomes_a_pattern(own_node):
 
 
 @LONG
-def test_a_watched_prefix_without_names_gets_a_warning(node, sm, name, watch):  # noqa: F811
+def test_a_watched_prefix_without_names_gets_a_warning(node, sm, name, watch):
     running = watch(node, "--prefix", f"{name}/*")
     running.wait_for_log_text("no name that you can see has this prefix")
     sm.create_secret(Name=f"{name}/new", SecretString="1")
@@ -236,7 +234,7 @@ def test_a_watched_prefix_without_names_gets_a_warning(node, sm, name, watch):  
 
 
 @LONG
-def test_a_standby_rule_without_names_gets_a_warning(standby):  # noqa: F811
+def test_a_standby_rule_without_names_gets_a_warning(standby):
     create_items(standby.home)
     assert "no name starts with 'A/'" in standby.region_command(standby.home, "standby", "add", AWAY, "--prefix=A/")
     prefixes = ["--prefix=b/*", "--prefix=ssm:/a/"]

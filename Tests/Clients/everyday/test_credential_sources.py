@@ -1,6 +1,5 @@
 """`credential_process` and the container endpoint as credential sources."""
 
-# ruff: noqa: F811
 from __future__ import annotations
 
 import shlex
@@ -8,7 +7,7 @@ import subprocess
 
 import pytest
 
-from support.agent import ROLE, cluster, pod, start  # noqa: F401
+from support.agent import ROLE
 from support.marks import LONG
 from support.node import executable, plain_environment
 from support.waiting import wait_for
@@ -53,8 +52,8 @@ class Home:
 
 
 @pytest.fixture
-def home(tmp_path, cluster):
-    return Home(tmp_path, cluster)
+def home(tmp_path, fake_cluster):
+    return Home(tmp_path, fake_cluster)
 
 
 @pytest.fixture
@@ -66,8 +65,8 @@ def process_setting(pod):
     )
 
 
-def test_agent_serves_as_the_container_endpoint(home, start, pod):
-    agent = start(pod)
+def test_agent_serves_as_the_container_endpoint(home, start_agent, pod):
+    agent = start_agent(pod)
     lines = agent.lines
     assert home.output(**lines) == home.output(**lines, HOME="") == "v4lue"
     assert (
@@ -84,20 +83,20 @@ def test_agent_serves_as_the_container_endpoint(home, start, pod):
 
 
 def test_credential_process_ranks_below_keys_and_above_the_container_endpoint(
-    home, process_setting, cluster, start, pod
+    home, process_setting, fake_cluster, start_agent, pod
 ):
-    lines = start(pod).lines
+    lines = start_agent(pod).lines
     home.write("config", "[default]\n" + process_setting)
-    assert home.output(**lines) == "v4lue" and cluster.sessions == 2
+    assert home.output(**lines) == "v4lue" and fake_cluster.sessions == 2
     home.write(
         "credentials",
         "[default]\naws_access_key_id = ASIA2\naws_secret_access_key = x\naws_session_token = t0k3n/2+=\n",
     )
-    assert home.output(**lines) == "v4lue" and cluster.sessions == 2
+    assert home.output(**lines) == "v4lue" and fake_cluster.sessions == 2
 
 
-def test_profile_with_credential_process_selects_the_cluster(home, process_setting, cluster):
-    settings = {name.removeprefix("AWS_").lower(): home.environment.pop(name) for name in cluster.environment}
+def test_profile_with_credential_process_selects_the_cluster(home, process_setting, fake_cluster):
+    settings = {name.removeprefix("AWS_").lower(): home.environment.pop(name) for name in fake_cluster.environment}
     flags = "".join(f" --{name.replace('_', '-')} {value}" for name, value in settings.items())
     home.write(
         "config",
@@ -107,8 +106,8 @@ def test_profile_with_credential_process_selects_the_cluster(home, process_setti
     assert home.output("secret", "get", "x", "--profile", "app") == "v4lue"
 
 
-def test_credential_process_renews_credentials_under_run_restart(home, process_setting, cluster):
-    cluster.lifetime = 30
+def test_credential_process_renews_credentials_under_run_restart(home, process_setting, fake_cluster):
+    fake_cluster.lifetime = 30
     home.write("config", "[default]\n" + process_setting)
     seen = home.folder / "seen"
     words = [
@@ -126,10 +125,10 @@ def test_credential_process_renews_credentials_under_run_restart(home, process_s
     with subprocess.Popen([executable(), *words], env=home.environment, stdin=subprocess.DEVNULL) as running:
         try:
             wait_for(lambda: seen.exists() and seen.read_text() == "v4lue", 20, "the first value")
-            sessions = cluster.sessions
-            cluster.values["x", "AWSCURRENT"] = {"SecretString": "n3w", "VersionId": "w"}
+            sessions = fake_cluster.sessions
+            fake_cluster.values["x", "AWSCURRENT"] = {"SecretString": "n3w", "VersionId": "w"}
             wait_for(lambda: seen.read_text() == "n3w", 20, "the second value")
-            assert cluster.sessions > sessions
+            assert fake_cluster.sessions > sessions
         finally:
             running.terminate()
 

@@ -1,8 +1,5 @@
 """`conclave secret diff` and `copy`, and the guide to environments."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -23,15 +20,7 @@ from support.manual import Terminal
 from support.marks import IS_LONG, LONG
 from support.node import ACCOUNT, MARKER, executable, new_name
 from support.operator import conclave
-from support.secret_cli import (
-    SecretCLI,
-    cli,  # noqa: F401
-    current_value,
-    deny,
-    granted_user,
-    labels,
-    make_folder,
-)
+from support.secret_cli import SecretCLI, current_value, deny, granted_user, labels, make_folder
 from support.transcripts import check, checks_transcripts, steps
 from support.waiting import wait_for
 

@@ -1,8 +1,5 @@
 """A refusal starts with what to do, in every command, and output for people fits a terminal."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -12,12 +9,11 @@ import shlex
 import pytest
 
 from support.functions import policy
-from support.grants import DENIED, OnRequest, access, new_folder, node_with_sign_in, put_grant
+from support.grants import DENIED, OnRequest, access, new_folder, put_grant
 from support.keys import user
 from support.marks import LONG
 from support.node import new_name
 from support.operator import conclave, refusal
-from support.sign_in_roles import provider  # noqa: F401
 from support.terminal import screen_of
 
 pytestmark = pytest.mark.about("everyday", "entrypoint", "accessrequests")
@@ -70,9 +66,8 @@ REQUEST = re.compile(r"conclave (access request .*? --reason TEXT)")
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("refusals"), provider) as made:
-        yield made
+def node(sign_in_node):
+    return sign_in_node
 
 
 @pytest.fixture

@@ -1,8 +1,5 @@
 """`conclave secret get`, `set`, `list`, `history`, `rollback`, `delete` and `restore`."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import base64
@@ -17,10 +14,7 @@ from support.keys import user
 from support.manual import Terminal, blocks
 from support.marks import LONG
 from support.node import MARKER, executable, new_name, new_value
-from support.secret_cli import (
-    cli,  # noqa: F401
-    current_value,
-)
+from support.secret_cli import current_value
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("everyday", "secretsmanager")

@@ -1,8 +1,5 @@
 """`conclave secret edit`."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -15,11 +12,7 @@ import pytest
 from support.keys import user
 from support.marks import LONG
 from support.node import executable
-from support.secret_cli import (
-    cli,  # noqa: F401
-    current_value,
-    labels,
-)
+from support.secret_cli import current_value, labels
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("everyday", "secretsmanager")

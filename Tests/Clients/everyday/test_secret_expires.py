@@ -1,8 +1,5 @@
 """`conclave secret expires`."""
 
-# Tests take the imported fixture as an argument, which ruff reports as a redefinition.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -14,7 +11,7 @@ import pytest
 from support.identities import client_with_credentials
 from support.keys import outcome
 from support.node import REPOSITORY
-from support.secret_cli import cli, granted_user, make_folder  # noqa: F401
+from support.secret_cli import granted_user, make_folder
 
 pytestmark = pytest.mark.about("everyday", "secrets")
 

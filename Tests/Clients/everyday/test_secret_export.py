@@ -1,8 +1,5 @@
 """`conclave secret export`, and reading its files back."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import base64
@@ -24,11 +21,7 @@ from support.marks import LONG, long_cases
 from support.node import executable, new_name
 from support.operator import conclave
 from support.programs import conda
-from support.secret_cli import (
-    cli,  # noqa: F401
-    current_value,
-    make_folder,
-)
+from support.secret_cli import current_value, make_folder
 
 pytestmark = pytest.mark.about("everyday", "import")
 

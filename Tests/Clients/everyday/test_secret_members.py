@@ -1,8 +1,5 @@
 """`conclave secret set NAME#member`."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -13,11 +10,7 @@ import pytest
 from support.agent import FakeCluster
 from support.marks import LONG
 from support.operator import conclave
-from support.secret_cli import (
-    cli,  # noqa: F401
-    current_value,
-    labels,
-)
+from support.secret_cli import current_value, labels
 
 pytestmark = pytest.mark.about("everyday")
 

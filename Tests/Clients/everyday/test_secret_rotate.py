@@ -1,8 +1,5 @@
 """`conclave secret rotate`. The tests act as the runner; test_database_rotation.py has real databases."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -17,11 +14,7 @@ from support.functions import Invocation, command, register, rotation, wait_for_
 from support.keys import user
 from support.marks import LONG
 from support.node import executable
-from support.secret_cli import (
-    cli,  # noqa: F401
-    current_value,
-    make_folder,
-)
+from support.secret_cli import current_value, make_folder
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("everyday", "rotation")

@@ -1,8 +1,5 @@
 """The three questions of an access review: who has read a folder, who can read it, and which values are old."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import base64
@@ -18,7 +15,7 @@ import pytest
 from harness.clock import Clock
 from support.audit import AUDITED
 from support.clock import start_with_fake_clock
-from support.grants import GrantedUser, Person, access, call, new_folder, node_with_sign_in, put_grant
+from support.grants import GrantedUser, Person, access, call, new_folder, put_grant
 from support.identities import document
 from support.keys import allow_statement, make_key, new_account_root, user
 from support.marks import LONG
@@ -28,7 +25,6 @@ from support.release import previous_executable
 from support.remote import run_remote
 from support.review import as_root, moment, on_node, report, sheet
 from support.sign_in import enable
-from support.sign_in_roles import provider  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("explain", "audit", "everyday")
@@ -39,9 +35,8 @@ USAGE, WHO_CAN = ("secret", "usage"), ("access", "who-can")
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("review"), provider) as made:
-        yield made
+def node(sign_in_node):
+    return sign_in_node
 
 
 def put_parameter(node, name, **members):

@@ -1,8 +1,5 @@
 """The grant that makes a team auditors: it gives the answers of an access review, and no value."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import base64
@@ -12,7 +9,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from support.grants import DENIED, Person, access, call, new_folder, node_with_sign_in, put_grant
+from support.grants import DENIED, Person, access, call, new_folder, put_grant
 from support.identities import document
 from support.keys import make_key, outcome
 from support.marks import LONG
@@ -22,7 +19,6 @@ from support.regions import AWAY, Regions
 from support.release import previous_executable
 from support.review import as_root, on_node, report
 from support.sign_in import enable
-from support.sign_in_roles import provider  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("explain", "signin", "apply")
@@ -48,9 +44,8 @@ UNDECIDED = {"AssumeRoleWithWebIdentity", "RetireGrant"}
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("auditors"), provider) as made:
-        yield made
+def node(sign_in_node):
+    return sign_in_node
 
 
 @pytest.fixture(scope="module")

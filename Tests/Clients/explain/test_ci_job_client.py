@@ -1,8 +1,5 @@
 """The client inside a CI job. No node is ever allowed to call a public issuer."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import os
@@ -12,7 +9,6 @@ import subprocess
 import pytest
 import yaml
 
-from support.ci_fixtures import issuer, node  # noqa: F401
 from support.ci_jobs import CLAIMS, connection_flags
 from support.ci_repositories import AUDIENCE, PRODUCTION, SECRET, VALUE, Repository
 from support.identities import client_with_credentials
@@ -29,22 +25,27 @@ pytestmark = pytest.mark.about("explain", "iam", "launcher")
 GUIDE = "docs/use/ci.md"
 
 
+@pytest.fixture(scope="module")
+def node(ci_node):
+    return ci_node
+
+
 @LONG
-def test_a_job_reads_in_a_batch(node, issuer):
-    client = client_with_credentials(node, Repository(node, issuer).assume())
+def test_a_job_reads_in_a_batch(node, job_issuer):
+    client = client_with_credentials(node, Repository(node, job_issuer).assume())
     answer = client.batch_get_secret_value(SecretIdList=[SECRET, "prod/other"])
     assert [entry["SecretString"] for entry in answer["SecretValues"]] == [VALUE]
     assert [error["ErrorCode"] for error in answer["Errors"]] == ["AccessDeniedException"]
 
 
 @LONG
-def test_printed_jobs_are_valid_for_any_name(node, issuer, tmp_path):
+def test_printed_jobs_are_valid_for_any_name(node, job_issuer, tmp_path):
     programs = conda("actionlint=1.7", "shellcheck") / "bin"
-    workflows = [blocks(GUIDE, "GitHub Actions")[-1], Repository(node, issuer, jobs=PRODUCTION).granted["job"]]
+    workflows = [blocks(GUIDE, "GitHub Actions")[-1], Repository(node, job_issuer, jobs=PRODUCTION).granted["job"]]
     for name in ("no", "1.10", "it's#{a},b]", "!c++", "&a/\u65e5\u672c\U0001f680", "x" * 255):
         environment = f"a: #{name}"[:255]
         for platform, ref in ("github", f"refs/heads/{name}"), ("gitlab", name):
-            repository = Repository(node, issuer, platform, ("--branch", name, "--environment", environment))
+            repository = Repository(node, job_issuer, platform, ("--branch", name, "--environment", environment))
             repository.assume(ref=ref, environment=environment)
             assert repository.rows()[0]["branch"] == name
             document = yaml.safe_load(repository.granted["job"])
@@ -60,9 +61,9 @@ def test_printed_jobs_are_valid_for_any_name(node, issuer, tmp_path):
 
 
 @LONG
-def test_printed_jobs_read_one_secret_and_parameters(node, issuer, tmp_path):
+def test_printed_jobs_read_one_secret_and_parameters(node, job_issuer, tmp_path):
     node.client(service="ssm").put_parameter(Name="/prod/shop/KEY", Value=VALUE, Type="SecureString")
-    repository = Repository(node, issuer)
+    repository = Repository(node, job_issuer)
     repository.change("revoke")
     for pattern in (SECRET, "ssm:/prod/shop/KEY", "ssm:/prod/shop/*"):
         runner, script = repository.job(tmp_path, repository.change("grant", pattern=pattern)["job"])
@@ -72,20 +73,20 @@ def test_printed_jobs_read_one_secret_and_parameters(node, issuer, tmp_path):
 
 @LONG
 @pytest.mark.parametrize("platform", CLAIMS)
-def test_a_job_in_a_subdirectory_gets_the_region_of_its_application(node, issuer, tmp_path, platform):
+def test_a_job_in_a_subdirectory_gets_the_region_of_its_application(node, job_issuer, tmp_path, platform):
     folder = new_name("prod/")
     node.client().create_secret(Name=f"{folder}/AWS_REGION", SecretString="eu-west-1")
-    repository = Repository(node, issuer, platform)
+    repository = Repository(node, job_issuer, platform)
     runner, script = repository.job(tmp_path, repository.change("grant", pattern=f"{folder}/*")["job"])
     runner.run(f"mkdir web; mv deploy.sh web; (cd web; {script})")
     assert "AWS_REGION=eu-west-1" in (runner.directory / "web/variables").read_text()
 
 
 @pytest.mark.parametrize("platform", CLAIMS)
-def test_a_folder_cannot_replace_the_variables_of_a_job(node, issuer, tmp_path, platform):
+def test_a_folder_cannot_replace_the_variables_of_a_job(node, job_issuer, tmp_path, platform):
     folder = new_name("prod/")
     node.client().create_secret(Name=f"{folder}/CI_REGISTRY", SecretString="stored")
-    repository = Repository(node, issuer, platform)
+    repository = Repository(node, job_issuer, platform)
     job = repository.change("grant", pattern=f"{folder}/*")["job"]
     assert "AWS_" not in job and ("stage: deploy" in job) == (platform == "gitlab")
     runner, script = repository.job(tmp_path, job)
@@ -93,8 +94,8 @@ def test_a_folder_cannot_replace_the_variables_of_a_job(node, issuer, tmp_path, 
     assert "CI_REGISTRY=own" in (runner.directory / "variables").read_text()
 
 
-def test_job_token_never_falls_back_to_other_settings(node, issuer, tmp_path):
-    repository = Repository(node, issuer, "gitlab")
+def test_job_token_never_falls_back_to_other_settings(node, job_issuer, tmp_path):
+    repository = Repository(node, job_issuer, "gitlab")
     runner, script = repository.job(tmp_path)
     runner.environment |= {name: value for name, value in node.client_environment().items() if name.startswith("AWS_")}
     runner.environment |= {"AWS_ROLE_ARN": repository.arn, "AWS_PROFILE": "missing", "CONCLAVE_PROFILE": "missing"}
@@ -110,8 +111,8 @@ def test_job_token_never_falls_back_to_other_settings(node, issuer, tmp_path):
 
 @LONG
 @pytest.mark.parametrize("platform", CLAIMS)
-def test_several_commands_share_a_settings_file_and_can_be_nested(node, issuer, tmp_path, platform):
-    repository = Repository(node, issuer, platform)
+def test_several_commands_share_a_settings_file_and_can_be_nested(node, job_issuer, tmp_path, platform):
+    repository = Repository(node, job_issuer, platform)
     runner, script = repository.job(tmp_path)
     settings, command = blocks(GUIDE, "Several commands in one job")
     settings = settings.replace("https://conclave.example.org:8443", node.endpoint)
@@ -125,22 +126,22 @@ def test_several_commands_share_a_settings_file_and_can_be_nested(node, issuer, 
     assert runner.run(nested.replace("--mask", "--mask --keep-credentials", 1)) == "using ***\n"
 
 
-def test_other_credentials_come_before_the_token(node, issuer, tmp_path):
-    runner = Repository(node, issuer).job_with_aws_variables(tmp_path)
+def test_other_credentials_come_before_the_token(node, job_issuer, tmp_path):
+    runner = Repository(node, job_issuer).job_with_aws_variables(tmp_path)
     assert "token of the CI job" in runner.run("conclave whoami")
-    calls = issuer.calls["/token"]
+    calls = job_issuer.calls["/token"]
     assert runner.attempt("conclave whoami --shared-credentials-file mistyped").returncode != 0
     key = f"aws_access_key_id={node.access_key_id}\naws_secret_access_key={node.secret_access_key}"
     runner.run("umask 077; mkdir .aws; cat > .aws/credentials", typed=f"[default]\n{key}\n")
     assert "root" in runner.attempt("conclave whoami").stderr.lower()
     assert runner.run("AWS_ROLE_ARN= conclave run --prefix prod/shop/ -- printenv ACTIONS_ID_TOKEN_REQUEST_TOKEN")
-    assert issuer.calls["/token"] == calls
+    assert job_issuer.calls["/token"] == calls
 
 
 @LONG
-def test_each_mistake_gets_its_remedy(node, issuer, tmp_path):
+def test_each_mistake_gets_its_remedy(node, job_issuer, tmp_path):
     for platform, line in ("github", "id-token"), ("gitlab", "id_tokens"):
-        repository = Repository(node, issuer, platform)
+        repository = Repository(node, job_issuer, platform)
         runner, script = repository.job(tmp_path, repository.granted["job"].replace(line, "other"))
         assert line in refusal(runner.attempt(script))
     for claims, remedy in ({"exp": 1}, "timeout"), ({"aud": "sts.amazonaws.com"}, AUDIENCE):
@@ -159,23 +160,23 @@ def test_each_mistake_gets_its_remedy(node, issuer, tmp_path):
 
 
 @LONG
-def test_the_token_service_is_verified_and_retried(node, issuer, tmp_path):
-    runner, script = Repository(node, issuer).job(tmp_path)
-    issuer.faults = [json_reply({}, 503), json_reply({}, 429)] * 2
+def test_the_token_service_is_verified_and_retried(node, job_issuer, tmp_path):
+    runner, script = Repository(node, job_issuer).job(tmp_path)
+    job_issuer.faults = [json_reply({}, 503), json_reply({}, 429)] * 2
     runner.run(script)
-    issuer.faults = [json_reply({}, 503)] * 12
-    assert "status 503" in refusal(runner.attempt(script)) and len(issuer.faults) == 1
+    job_issuer.faults = [json_reply({}, 503)] * 12
+    assert "status 503" in refusal(runner.attempt(script)) and len(job_issuer.faults) == 1
     for status, reason in (403, "status 403"), (302, "status 302"), (200, "holds no token"):
-        issuer.faults = [json_reply({"message": VALUE}, status)]
+        job_issuer.faults = [json_reply({"message": VALUE}, status)]
         said = refusal(runner.attempt(script))
         assert reason in said and VALUE not in said
     assert "SSL_CERT_FILE" in refusal(runner.attempt(f"SSL_CERT_FILE=conclave-ca.pem {script}"))
-    assert "https://" in refusal(runner.attempt(f"ACTIONS_ID_TOKEN_REQUEST_URL=http://{issuer.host}/ {script}"))
+    assert "https://" in refusal(runner.attempt(f"ACTIONS_ID_TOKEN_REQUEST_URL=http://{job_issuer.host}/ {script}"))
 
 
 @LONG
-def test_restart_fetches_a_new_token_when_its_session_has_ended(node, issuer, tmp_path):
-    repository = Repository(node, issuer)
+def test_restart_fetches_a_new_token_when_its_session_has_ended(node, job_issuer, tmp_path):
+    repository = Repository(node, job_issuer)
     name = new_name("prod/shop/")
     node.client().create_secret(Name=name, SecretString="first")
     runner = repository.job_with_aws_variables(tmp_path)
@@ -185,19 +186,19 @@ def test_restart_fetches_a_new_token_when_its_session_has_ended(node, issuer, tm
     with subprocess.Popen(command, env=runner.environment, cwd=runner.directory) as process:
         try:
             wait_for(lambda: "first" in seen.read_text(), 60, "the start")
-            calls = issuer.calls["/token"]
+            calls = job_issuer.calls["/token"]
             repository.change("revoke")
             repository.change("grant")
             node.client().put_secret_value(SecretId=name, SecretString="second")
             wait_for(lambda: "second" in seen.read_text(), 90, "the restart")
-            assert issuer.calls["/token"] > calls
+            assert job_issuer.calls["/token"] > calls
         finally:
             process.terminate()
 
 
 @LONG
-def test_a_job_runs_in_a_checkout_that_others_own_and_can_write(node, issuer, tmp_path):
-    runner, script = Repository(node, issuer, "gitlab").job(tmp_path)
+def test_a_job_runs_in_a_checkout_that_others_own_and_can_write(node, job_issuer, tmp_path):
+    runner, script = Repository(node, job_issuer, "gitlab").job(tmp_path)
     (runner.directory / ".conclave.yaml").write_text("environments:\n  prod:\n    folders: [prod/shop/]\n")
     for path in (runner.directory, *runner.directory.iterdir()):
         path.chmod(0o777)

@@ -1,8 +1,5 @@
 """Grants to repositories. No node is ever allowed to call a public issuer."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -12,21 +9,20 @@ import subprocess
 import pytest
 
 from support.audit import assert_not_stored, records
-from support.ci_fixtures import issuer, node, serve  # noqa: F401
 from support.ci_jobs import CLAIMS, JobIssuer
-from support.ci_repositories import MAIN, PRODUCTION, SECRET, VALUE, Repository, allow_issuer
+from support.ci_repositories import MAIN, PRODUCTION, SECRET, VALUE, Repository, allow_issuer, node_with_issuer
 from support.cluster import Cluster
 from support.grants import access
 from support.identities import client_with_credentials
 from support.keys import outcome
 from support.manual import Terminal, blocks
 from support.marks import LONG
-from support.node import ACCOUNT, Node, executable, new_name
+from support.node import ACCOUNT, executable, new_name
 from support.operator import refusal
-from support.regions import ARRIVES_SECONDS, AWAY, Regions
+from support.regions import ARRIVES_SECONDS, AWAY, Regions, share_accounts
 from support.release import previous_executable
 from support.sign_in_providers import SigningKey
-from support.standby import share_accounts, wait_for_value
+from support.standby import wait_for_value
 from support.transcripts import checks_transcripts, steps
 from support.waiting import wait_for
 
@@ -35,15 +31,21 @@ pytestmark = pytest.mark.about("explain", "iam", "launcher")
 GUIDE = "docs/use/ci.md"
 
 
+@pytest.fixture(scope="module")
+def node(ci_node):
+    return ci_node
+
+
 @pytest.fixture
-def old_node(tmp_path, issuer):
-    yield from serve(Node(tmp_path / "old", binary=previous_executable("--0.10")), issuer)
+def old_node(tmp_path, job_issuer):
+    with node_with_issuer(tmp_path / "old", job_issuer, binary=previous_executable("--0.10")) as node:
+        yield node
 
 
 @checks_transcripts("docs/use/ci.md")
-def test_the_guide_works_as_printed(node, issuer, tmp_path):
-    follow_guide(node, issuer, tmp_path / "github", "github", "GitHub Actions")
-    follow_guide(node, issuer, tmp_path / "gitlab", "gitlab", "GitLab CI")
+def test_the_guide_works_as_printed(node, job_issuer, tmp_path):
+    follow_guide(node, job_issuer, tmp_path / "github", "github", "GitHub Actions")
+    follow_guide(node, job_issuer, tmp_path / "gitlab", "gitlab", "GitLab CI")
 
 
 def follow_guide(node, issuer, tmp_path, platform, heading):
@@ -113,8 +115,8 @@ CASES = {
 
 
 @pytest.mark.parametrize("platform, jobs", CASES)
-def test_only_the_granted_jobs_get_the_role(node, issuer, platform, jobs):
-    repository = Repository(node, issuer, platform, jobs)
+def test_only_the_granted_jobs_get_the_role(node, job_issuer, platform, jobs):
+    repository = Repository(node, job_issuer, platform, jobs)
     assert ("branch or tag" in str(repository.granted["warnings"])) == (jobs == PRODUCTION)
     admitted, refused = CASES[platform, jobs]
     usual = {"environment": "production"}
@@ -128,8 +130,8 @@ def test_only_the_granted_jobs_get_the_role(node, issuer, platform, jobs):
     assert causes == [f"The token's claim {claim} is {repr(value) if value else 'missing'}" for claim, value in claims]
 
 
-def test_only_an_administrator_learns_the_claim_and_only_of_a_signed_token(node, issuer, tmp_path):
-    repository = Repository(node, issuer)
+def test_only_an_administrator_learns_the_claim_and_only_of_a_signed_token(node, job_issuer, tmp_path):
+    repository = Repository(node, job_issuer)
     told, explained = repository.explain(ref="refs/heads/other")
     assert told == "Not authorized to perform sts:AssumeRoleWithWebIdentity"
     assert "claim ref is 'refs/heads/other'" in explained and ":ref is refs/heads/main" in explained
@@ -142,8 +144,8 @@ def test_only_an_administrator_learns_the_claim_and_only_of_a_signed_token(node,
     assert told_without_role == told and "The role does not exist" in explained
 
 
-def test_a_pinned_id_stays(node, issuer):
-    repository = Repository(node, issuer)
+def test_a_pinned_id_stays(node, job_issuer):
+    repository = Repository(node, job_issuer)
     assert "--repository-id" in repository.granted["warnings"][0]
     assert repository.change("grant", "--repository-id", "74")["changed"]
     later = repository.change("grant", pattern="dev/shop/*")
@@ -155,8 +157,8 @@ def test_a_pinned_id_stays(node, issuer):
     assert rows == [("repository", "main", "74")] * 2
 
 
-def test_revoke_ends_the_rights_of_a_running_job(node, issuer):
-    repository = Repository(node, issuer)
+def test_revoke_ends_the_rights_of_a_running_job(node, job_issuer):
+    repository = Repository(node, job_issuer)
     repository.change("grant", pattern="dev/shop/*")
     read = client_with_credentials(node, repository.assume()).get_secret_value
     assert read(SecretId=SECRET)["SecretString"] == VALUE
@@ -170,8 +172,8 @@ def test_revoke_ends_the_rights_of_a_running_job(node, issuer):
 
 
 @LONG
-def test_an_edited_role_gets_no_grant_but_can_lose_one(node, issuer):
-    repository = Repository(node, issuer)
+def test_an_edited_role_gets_no_grant_but_can_lose_one(node, job_issuer):
+    repository = Repository(node, job_issuer)
     iam = node.client(service="iam")
     policy = repository.change("grant", "--dry-run")["trust_policy"]
     del policy["Statement"]["Condition"]["StringEquals"]
@@ -196,8 +198,8 @@ def test_an_existing_provider_keeps_its_audience_which_the_role_refuses(node, tm
 
 @LONG
 @pytest.mark.parametrize("platform", CLAIMS)
-def test_a_grant_and_job_of_0_11_0_keep_working(node, issuer, tmp_path, platform):
-    repository = Repository(node, issuer, platform, PRODUCTION)
+def test_a_grant_and_job_of_0_11_0_keep_working(node, job_issuer, tmp_path, platform):
+    repository = Repository(node, job_issuer, platform, PRODUCTION)
     repository.change("revoke")
     folder = new_name("prod/")
     for name, value in ("AWS_REGION", "eu-west-1"), ("DB_PASSWORD", VALUE):
@@ -214,8 +216,8 @@ def test_a_grant_and_job_of_0_11_0_keep_working(node, issuer, tmp_path, platform
     assert not repository.change("grant", pattern=f"{folder}/*")["changed"]
 
 
-def test_only_a_grant_ignores_the_case_of_an_environment_and_only_in_ascii(node, issuer):
-    repository = Repository(node, issuer, jobs=("--environment", "Desk-\u00e9"))
+def test_only_a_grant_ignores_the_case_of_an_environment_and_only_in_ascii(node, job_issuer):
+    repository = Repository(node, job_issuer, jobs=("--environment", "Desk-\u00e9"))
     repository.assume(environment="dESK-\u00e9")
     for lookalike in ("Des\u212a-\u00e9", "De\u017fk-\u00e9", "Desk-\u00c9", "Desk-e\u0301"):
         assert outcome(repository.assume, environment=lookalike) == "AccessDenied", ascii(lookalike)
@@ -227,8 +229,8 @@ def test_only_a_grant_ignores_the_case_of_an_environment_and_only_in_ascii(node,
 
 
 @LONG
-def test_the_job_takes_no_room_from_a_session_policy(node, issuer):
-    repository = Repository(node, issuer)
+def test_the_job_takes_no_room_from_a_session_policy(node, job_issuer):
+    repository = Repository(node, job_issuer)
     policy = json.dumps({"Statement": {"Sid": "a" * 1900, "Effect": "Allow", "Action": "*", "Resource": "*"}})
     credentials = repository.assume(members={"Policy": policy}, sub="s" * 600, actor="a" * 999, run_id="1" * 999)
     client_with_credentials(node, credentials).get_secret_value(SecretId=SECRET)
@@ -237,8 +239,8 @@ def test_the_job_takes_no_room_from_a_session_policy(node, issuer):
 
 
 @LONG
-def test_a_node_of_0_10_0_enforces_the_grant(old_node, issuer, tmp_path):
-    repository = Repository(old_node, issuer)
+def test_a_node_of_0_10_0_enforces_the_grant(old_node, job_issuer, tmp_path):
+    repository = Repository(old_node, job_issuer)
     assert "could not check" in repository.granted["warnings"][-1]
     runner, script = repository.job(tmp_path)
     assert runner.run(script) == "using ***\n"
@@ -247,8 +249,8 @@ def test_a_node_of_0_10_0_enforces_the_grant(old_node, issuer, tmp_path):
 
 
 @LONG
-def test_revoke_deletes_a_role_that_was_left_without_grants(node, issuer):
-    repository = Repository(node, issuer)
+def test_revoke_deletes_a_role_that_was_left_without_grants(node, job_issuer):
+    repository = Repository(node, job_issuer)
     policy = repository.change("grant", "--repository-id", "74")["policy_name"]
     node.client(service="iam").delete_role_policy(RoleName=repository.role, PolicyName=policy)
     repository.change("revoke")
@@ -257,15 +259,15 @@ def test_revoke_deletes_a_role_that_was_left_without_grants(node, issuer):
 
 @LONG
 @pytest.mark.parametrize("is_old", [False, True])
-def test_a_standby_admits_the_same_jobs(issuer, tmp_path, is_old):
+def test_a_standby_admits_the_same_jobs(job_issuer, tmp_path, is_old):
     regions = Regions(tmp_path, away_binary=previous_executable("--0.10") if is_old else None)
     try:
         home, away = regions.home, regions.away
         share_accounts(regions)
         regions.region_command(home, "standby", "add", AWAY)
         for member in regions.nodes:
-            allow_issuer(member, issuer)
-        repository = Repository(home, issuer)
+            allow_issuer(member, job_issuer)
+        repository = Repository(home, job_issuer)
         repository.change("revoke")
         access(home, "grant", *repository.options, "--write", "prod/shop/*")
         client_with_credentials(home, repository.assume()).create_secret(Name=SECRET, SecretString=VALUE)
@@ -273,7 +275,7 @@ def test_a_standby_admits_the_same_jobs(issuer, tmp_path, is_old):
 
         repository.sts = away.client(service="sts")
         job = repository.granted["job"].replace(home.endpoint, away.endpoint).replace(home.region, away.region)
-        runner, script = issuer.prepare(job, CLAIMS["github"](repository.path), away, tmp_path)
+        runner, script = job_issuer.prepare(job, CLAIMS["github"](repository.path), away, tmp_path)
         wait_for(lambda: runner.attempt(script).stdout == "using ***\n", ARRIVES_SECONDS, "the grant to arrive")
         assert outcome(repository.assume, event_name="pull_request_target") == "AccessDenied"
         read = client_with_credentials(away, repository.assume()).get_secret_value
@@ -287,17 +289,17 @@ def test_a_standby_admits_the_same_jobs(issuer, tmp_path, is_old):
 
 
 @LONG
-def test_a_session_works_on_every_node_during_an_upgrade(issuer, tmp_path):
+def test_a_session_works_on_every_node_during_an_upgrade(job_issuer, tmp_path):
     cluster = Cluster(tmp_path, binary=previous_executable("--0.10"))
     try:
         old, (new, _) = cluster.start().leader_and_others()
-        allow_issuer(old, issuer)
+        allow_issuer(old, job_issuer)
         old.client().create_secret(Name=SECRET, SecretString=VALUE)
         new.kill()
         new.binary = executable()
         new.start(same_port=True)
         cluster.wait_until_healthy()
-        repository = Repository(new, issuer)
+        repository = Repository(new, job_issuer)
         for source in (new, old):
             repository.sts = source.client(service="sts")
             credentials = repository.assume()

@@ -3,9 +3,6 @@
 CONCLAVE_ACCESS_SEEDS sets the number of seeds.
 """
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -20,10 +17,9 @@ from support.advice import follow_advice
 from support.grants import ROLE, access, call
 from support.marks import IS_LONG, LONG
 from support.random_access import IAM, PARAMETER_WAYS, RandomAccess
-from support.regions import AWAY, HOME, Regions
+from support.regions import AWAY, HOME, share_accounts
+from support.running import running_regions
 from support.sign_in import enable
-from support.sign_in_roles import provider  # noqa: F401
-from support.standby import share_accounts
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("explain", "signin", "replicas"), LONG]
@@ -34,17 +30,12 @@ SHARED_ROLE = f"{IAM}role/{ROLE}"
 
 @contextmanager
 def standby_pair(directory, provider):
-    made = Regions(directory, options=("--audit", "true"))
-    try:
+    with running_regions(directory, options=("--audit", "true")) as made:
         share_accounts(made)
         made.region_command(made.home, "standby", "add", AWAY)
         for node in made.nodes:
             enable(node, provider, "--mfa-amr", "otp")
         yield made
-    finally:
-        for node in made.nodes:
-            node.kill()
-        made.end()
 
 
 @pytest.fixture(scope="module")

@@ -8,13 +8,11 @@ from datetime import timedelta
 import pytest
 
 from support.admin import admin_json
-from support.audit import AUDITED
 from support.explain import READ
 from support.functions import policy
 from support.identities import client_with_credentials, document
 from support.keys import make_key, outcome, user
 from support.marks import LONG
-from support.node import Node
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("explain"), LONG]
@@ -23,13 +21,8 @@ DENIED = "AccessDeniedException"
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory):
-    made = Node(tmp_path_factory.mktemp("node"), options=AUDITED)
-    try:
-        made.init()
-        yield made.start()
-    finally:
-        made.end()
+def node(audited_node):
+    return audited_node
 
 
 def refusals(node, arn):

@@ -1,8 +1,5 @@
 """`access explain` decides with a person's teams, and its advice gives nobody else a right."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -13,12 +10,12 @@ import pytest
 
 from support.explain import READ, explain
 from support.functions import policy
-from support.grants import DENIED, ROLE, OnRequest, Person, access, new_folder, node_with_sign_in, put_grant
+from support.grants import DENIED, ROLE, OnRequest, Person, access, new_folder, put_grant
 from support.keys import allow_statement, outcome, user
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.operator import conclave
-from support.sign_in_roles import administer, provider  # noqa: F401
+from support.sign_in_roles import administer
 from support.standby_access import create_key
 from support.waiting import wait_for
 
@@ -26,9 +23,8 @@ pytestmark = pytest.mark.about("signin", "explain")
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("node"), provider) as made:
-        yield made
+def node(sign_in_node):
+    return sign_in_node
 
 
 @pytest.fixture

@@ -1,14 +1,10 @@
 """Every grant on secrets allows BatchGetSecretValue, and no more secrets through it."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import pytest
 
 from support.explain import READ, explain
-from support.exposure import provider, server  # noqa: F401
 from support.functions import policy
 from support.grants import DENIED, OnRequest, Person, access, new_folder, put_grant
 from support.identities import client_with_credentials, document
@@ -42,8 +38,12 @@ def may_batch(server, client, arn):
 
 @pytest.mark.parametrize("right", ["--read", *long_cases("--write")])
 @pytest.mark.parametrize("kind", ["user", *long_cases("group", "role")])
-def test_stored_grant_allows_batches_and_keeps_its_text(server, kind, right):
-    folder, caller, iam = new_folder(server, "db", "api"), user(server), server.client(service="iam")
+def test_stored_grant_allows_batches_and_keeps_its_text(runner_server, kind, right):
+    folder, caller, iam = (
+        new_folder(runner_server, "db", "api"),
+        user(runner_server),
+        runner_server.client(service="iam"),
+    )
     name, arn, client = caller.arn.split("/")[-1], caller.arn, caller.sm
     if kind == "group":
         iam.create_group(GroupName=name)
@@ -51,47 +51,57 @@ def test_stored_grant_allows_batches_and_keeps_its_text(server, kind, right):
     elif kind == "role":
         trust = document("sts:AssumeRole", Principal={"AWS": arn})
         arn = iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
-        sts = client_with_credentials(server, caller.credentials, "sts")
-        client = client_with_credentials(server, sts.assume_role(RoleArn=arn, RoleSessionName="app")["Credentials"])
-    access(server, "grant", f"--{kind}", name, right, f"{folder}/*")
-    assert_batches_only(server, client, folder)
-    assert may_batch(server, client, arn)
+        sts = client_with_credentials(runner_server, caller.credentials, "sts")
+        client = client_with_credentials(
+            runner_server, sts.assume_role(RoleArn=arn, RoleSessionName="app")["Credentials"]
+        )
+    access(runner_server, "grant", f"--{kind}", name, right, f"{folder}/*")
+    assert_batches_only(runner_server, client, folder)
+    assert may_batch(runner_server, client, arn)
     stored = str(iam.get_account_authorization_details(Filter=[kind.title()]))
     assert folder in stored and "ImpliedByGrant" not in stored
-    access(server, "revoke", f"--{kind}", name, right, f"{folder}/*")
-    assert not may_batch(server, client, arn)
+    access(runner_server, "revoke", f"--{kind}", name, right, f"{folder}/*")
+    assert not may_batch(runner_server, client, arn)
 
 
 @pytest.mark.parametrize("kind", ["team", "request", *long_cases("person")])
-def test_grant_to_people_allows_batches(server, provider, kind):
-    scene = OnRequest(server, provider)
+def test_grant_to_people_allows_batches(runner_server, provider, kind):
+    scene = OnRequest(runner_server, provider)
     person = scene.person
     assert outcome(person.sm.batch_get_secret_value, SecretIdList=[scene.db]) == DENIED
     if kind == "request":
         scene.approved(scene.pattern)
     else:
-        put_grant(server, Pattern=f"{scene.folder}*", **{kind.title(): scene.team if kind == "team" else person.email})
-    assert_batches_only(server, person.sm, scene.folder)
-    assert explain(server, person.email, BATCH, "*")["decision"] == "allowed"
+        put_grant(
+            runner_server, Pattern=f"{scene.folder}*", **{kind.title(): scene.team if kind == "team" else person.email}
+        )
+    assert_batches_only(runner_server, person.sm, scene.folder)
+    assert explain(runner_server, person.email, BATCH, "*")["decision"] == "allowed"
 
 
 @LONG
-def test_grant_on_parameters_allows_no_batch_of_secrets(server, provider):
+def test_grant_on_parameters_allows_no_batch_of_secrets(runner_server, provider):
     team = new_name("team")
-    put_grant(server, Team=team, Pattern="ssm:/*")
-    assert outcome(Person(server, provider, team).sm.batch_get_secret_value, SecretIdList=["any"]) == DENIED
+    put_grant(runner_server, Team=team, Pattern="ssm:/*")
+    assert outcome(Person(runner_server, provider, team).sm.batch_get_secret_value, SecretIdList=["any"]) == DENIED
 
 
 @LONG
 @pytest.mark.parametrize("limit", ["deny", "boundary", "session", "copied policy"])
-def test_other_policies_keep_the_rules_of_aws(server, limit):
-    folder, caller, iam = new_folder(server, "db"), user(server, "sts:GetFederationToken"), server.client(service="iam")
+def test_other_policies_keep_the_rules_of_aws(runner_server, limit):
+    folder, caller, iam = (
+        new_folder(runner_server, "db"),
+        user(runner_server, "sts:GetFederationToken"),
+        runner_server.client(service="iam"),
+    )
     name, client, only_reads = caller.arn.split("/")[-1], caller.sm, document(READ, Resource="*")
     grant = ("grant", "--user", name, "--read", f"{folder}/*")
     if limit == "copied policy":
-        iam.put_user_policy(UserName=name, PolicyName="own", PolicyDocument=access(server, *grant, "--dry-run").stdout)
+        iam.put_user_policy(
+            UserName=name, PolicyName="own", PolicyDocument=access(runner_server, *grant, "--dry-run").stdout
+        )
     else:
-        access(server, *grant)
+        access(runner_server, *grant)
     if limit == "deny":
         denial = policy({"Effect": "Deny", "Action": BATCH, "Resource": "*"})
         iam.put_user_policy(UserName=name, PolicyName="deny", PolicyDocument=denial)
@@ -99,9 +109,11 @@ def test_other_policies_keep_the_rules_of_aws(server, limit):
         boundary = iam.create_policy(PolicyName=name, PolicyDocument=only_reads)["Policy"]["Arn"]
         iam.put_user_permissions_boundary(UserName=name, PermissionsBoundary=boundary)
     if limit == "session":
-        sts = client_with_credentials(server, caller.credentials, "sts")
-        client = client_with_credentials(server, sts.get_federation_token(Name="app", Policy=only_reads)["Credentials"])
+        sts = client_with_credentials(runner_server, caller.credentials, "sts")
+        client = client_with_credentials(
+            runner_server, sts.get_federation_token(Name="app", Policy=only_reads)["Credentials"]
+        )
         assert outcome(client.batch_get_secret_value, SecretIdList=["any"]) == DENIED
     else:
-        assert not may_batch(server, client, caller.arn)
+        assert not may_batch(runner_server, client, caller.arn)
     assert outcome(client.get_secret_value, SecretId=f"{folder}/db") == "ok"

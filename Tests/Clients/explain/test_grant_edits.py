@@ -1,25 +1,20 @@
 """PutAccessGrant replaces a grant in one write, and the audit trail says which grant a call was about."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import pytest
 
 from support.functions import policy
-from support.grants import DENIED, OnRequest, call, node_with_sign_in, put_grant
+from support.grants import DENIED, OnRequest, call, put_grant
 from support.node import new_name
 from support.operator import conclave
-from support.sign_in_roles import provider  # noqa: F401
 
 pytestmark = pytest.mark.about("explain", "audit")
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("edits"), provider) as made:
-        yield made
+def node(sign_in_node):
+    return sign_in_node
 
 
 def grants_of(node, team):

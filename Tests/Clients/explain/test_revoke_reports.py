@@ -1,8 +1,5 @@
 """`conclave access revoke` says what else still gives the grantee access, and which personal logins may rotate."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -12,7 +9,7 @@ import pytest
 from support.audit import records, wait_for_records
 from support.databases import MariaDBWithoutPerformanceSchema
 from support.functions import policy
-from support.grants import access, node_with_sign_in, put_grant
+from support.grants import access, put_grant
 from support.identities import document
 from support.keys import allow_statement, user
 from support.marks import LONG
@@ -20,15 +17,13 @@ from support.node import ACCOUNT, new_name
 from support.operator import conclave
 from support.personal_logins import add_person, create_function, prepared_database
 from support.runner import running_runner
-from support.sign_in_roles import provider  # noqa: F401
 
 pytestmark = pytest.mark.about("explain", "iam")
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("revoke"), provider) as made:
-        yield made
+def node(sign_in_node):
+    return sign_in_node
 
 
 def revoke_again(node, *options):

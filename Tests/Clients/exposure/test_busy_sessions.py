@@ -1,7 +1,5 @@
 """Whatever a session is doing, and however its right ends: it is closed, or the report says that it may remain."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 from collections.abc import Iterator
@@ -9,12 +7,10 @@ from contextlib import AbstractContextManager, ExitStack
 
 import pytest
 
-from support.audit import AUDITED
 from support.databases import Database, PostgreSQL
-from support.exposure import offboard, provider  # noqa: F401
+from support.exposure import offboard
 from support.functions import command, rotation
 from support.grants import access, call
-from support.keys import SHORT
 from support.lost_rights import LOSSES, approved, grantee
 from support.marks import LONG
 from support.node import Node, new_name
@@ -27,7 +23,6 @@ from support.session_activities import (
     hides_logins,
     says_sessions_may_remain,
 )
-from support.sign_in import enable
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("exposure", "rotation", "runner"), LONG]
@@ -49,17 +44,6 @@ WITH_REQUEST = {"approval_expires", "approval_ends", "grant_on_request_is_revoke
 def database(request: pytest.FixtureRequest) -> Iterator[Database]:
     with database_with_stored_code(request.param) as started:
         yield started
-
-
-@pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory, provider) -> Iterator[Node]:
-    node = Node(tmp_path_factory.mktemp("busy"), options=(*AUDITED, *SHORT))
-    try:
-        node.init()
-        enable(node.start(), provider)
-        yield node
-    finally:
-        node.end()
 
 
 def runner_for(node: Node, database: Database) -> AbstractContextManager:

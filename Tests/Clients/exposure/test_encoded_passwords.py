@@ -3,8 +3,6 @@
 The encoders here are Python's. `EncodedPasswordTests.swift` covers every filter and export format of Conclave.
 """
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import base64
@@ -18,7 +16,7 @@ from urllib.parse import quote
 
 import pytest
 
-from support.exposure import administrator, known, matches, provider, server  # noqa: F401
+from support.exposure import administrator, known, matches
 from support.marks import long_cases
 from support.node import new_name
 
@@ -58,17 +56,17 @@ def new_wrapper(draw: random.Random, encoding: str) -> Callable[[str], str]:
 
 
 @pytest.mark.parametrize("seed", [1, *long_cases(2, 3, 4)])
-def test_password_is_named_until_it_is_replaced(server, provider, seed):
+def test_password_is_named_until_it_is_replaced(runner_server, provider, seed):
     draw, folder = random.Random(seed), new_name()
-    person, client = administrator(server, provider), server.client()
+    person, client = administrator(runner_server, provider), runner_server.client()
     password = new_password(draw)
     wrappers = {name: new_wrapper(draw, name) for name in ENCODINGS}
 
     def named() -> dict[str, set[str]]:
-        found = matches(server, password, "name", "is_current")
+        found = matches(runner_server, password, "name", "is_current")
         return {
             "find-value": {name.rsplit("/", 1)[1] for name, is_current in found if is_current},
-            "offboard": set(known(server, person.email)),
+            "offboard": set(known(runner_server, person.email)),
         }
 
     for name, wrap in wrappers.items():

@@ -16,11 +16,11 @@ from support.cluster import Cluster
 from support.exposure import find, matches
 from support.keys import SHORT, delete_now, make_key, new_account_root
 from support.marks import LONG
-from support.node import Node, new_name, new_value, plain_environment
+from support.node import new_name, new_value, plain_environment
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME
+from support.running import running_node
 from support.secret_cli import TerminalSession
-from support.standby import standby  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("exposure")
@@ -28,12 +28,8 @@ pytestmark = pytest.mark.about("exposure")
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    node = Node(tmp_path_factory.mktemp("find-value"), options=(*audit.AUDITED, *SHORT))
-    try:
-        node.init()
-        yield node.start()
-    finally:
-        node.end()
+    with running_node(tmp_path_factory.mktemp("find-value"), options=(*audit.AUDITED, *SHORT)) as node:
+        yield node
 
 
 def test_finds_the_value_wherever_it_is_stored(server):
@@ -153,7 +149,7 @@ def test_searches_without_a_quorum_and_warns(tmp_path):
 
 
 @LONG
-def test_finds_replicas_and_what_another_region_has_replaced(standby):  # noqa: F811
+def test_finds_replicas_and_what_another_region_has_replaced(standby):
     value, home, away = new_value(), standby.home, standby.away
     standby.create_replicated("replica", value)
     away.client().create_secret(Name="overwritten", SecretString=value)

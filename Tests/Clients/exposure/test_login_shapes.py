@@ -1,23 +1,18 @@
 """Offboarding lists and rotates a login until no password that the person knows works, whatever its shape."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 from collections.abc import Iterator
 
 import pytest
 
-from support.audit import AUDITED
 from support.certificates import Authority
 from support.databases import MariaDB, PostgreSQL, running_database
-from support.exposure import known, provider, report  # noqa: F401
+from support.exposure import known, report
 from support.functions import command
 from support.grants import Person, call, put_grant
-from support.keys import SHORT
 from support.marks import LONG
 from support.node import Node, new_name
-from support.sign_in import enable
 from support.stopped_rotation import RotatedLogin
 from support.valkey import Servers
 from support.waiting import wait_for
@@ -35,14 +30,8 @@ CASES = [
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory: pytest.TempPathFactory, provider) -> Iterator[Node]:
-    made = Node(tmp_path_factory.mktemp("shapes"), options=(*AUDITED, *SHORT))
-    try:
-        made.init()
-        enable(made.start(), provider)
-        yield made
-    finally:
-        made.end()
+def node(server: Node) -> Node:
+    return server
 
 
 @pytest.fixture(scope="module")

@@ -1,7 +1,5 @@
 """A personal login rotates when somebody who knows its password loses their last right to it, and not otherwise."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import json
@@ -15,7 +13,7 @@ from support.audit import records, wait_for_records
 from support.cluster import Cluster
 from support.copies import OldSnapshot, command_output
 from support.databases import Database, MariaDBWithoutPerformanceSchema, PostgreSQL
-from support.exposure import offboard, provider, version_count  # noqa: F401
+from support.exposure import offboard, version_count
 from support.findings import findings_with_code
 from support.functions import command, wait_for_event
 from support.grants import OnRequest, Person, access, call, put_grant
@@ -25,6 +23,7 @@ from support.marks import LONG
 from support.node import Node, new_name
 from support.personal_logins import Session, add_person, create_function, is_refused, prepared_database, read_login
 from support.runner import running_runner
+from support.running import running_node
 from support.sign_in import enable
 from support.waiting import wait_for
 
@@ -44,16 +43,12 @@ def database() -> Iterator[Database]:
 @contextmanager
 def node_with_sign_in(folder, provider, is_audited: bool = True) -> Iterator[Node]:
     folder.mkdir(exist_ok=True)
-    node = Node(folder, options=SHORT)
-    try:
-        node.init()
-        enable(node.start(), provider)
+    with running_node(folder, options=SHORT) as node:
+        enable(node, provider)
         if not is_audited:
             admin_json(node, "audit", "disable")
             wait_for_records(node, "StopLogging")
         yield node
-    finally:
-        node.end()
 
 
 @pytest.fixture(scope="module")

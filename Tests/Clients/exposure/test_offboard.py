@@ -1,7 +1,5 @@
 """`conclave access offboard` ends a person's access, and lists what they still know."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import base64
@@ -13,17 +11,14 @@ import pytest
 from support.admin import admin_json
 from support.audit import AUDITED, block_audit_writes, wait_for_records
 from support.cluster import Cluster
-from support.exposure import (  # noqa: F401
+from support.exposure import (
     administrator,
     current_value,
-    database,
     derived_session,
     enable_rotation,
     known,
     offboard,
-    provider,
     report,
-    server,
     store_login,
     version_count,
 )
@@ -45,20 +40,20 @@ BOTH_PLACES = pytest.mark.parametrize("place", ["laptop", pytest.param("node", m
 
 
 @BOTH_PLACES
-def test_ends_sessions_grants_and_requests_and_lists_what_to_change(server, provider, place):
-    scene = OnRequest(server, provider)
-    person, colleague = scene.person, Person(server, provider, scene.team)
+def test_ends_sessions_grants_and_requests_and_lists_what_to_change(runner_server, provider, place):
+    scene = OnRequest(runner_server, provider)
+    person, colleague = scene.person, Person(runner_server, provider, scene.team)
     for grantee in (person.email, person.subject):
-        put_grant(server, Person=grantee, Pattern=scene.db)
-    put_grant(server, Person=colleague.email, Pattern=scene.api)
+        put_grant(runner_server, Person=grantee, Pattern=scene.db)
+    put_grant(runner_server, Person=colleague.email, Pattern=scene.api)
     request = scene.approved(scene.api)
     assert (person.read(scene.db), colleague.read(scene.api)) == ("ok", "ok")
 
-    plan = offboard(server, person.email.upper(), "--dry-run", "--rotate", place=place)
+    plan = offboard(runner_server, person.email.upper(), "--dry-run", "--rotate", place=place)
     assert "Would end 1 session, 2 grants and 1 request" in plan.stdout, plan
     assert person.read(scene.db) == "ok"
 
-    done = offboard(server, person.email, place=place)
+    done = offboard(runner_server, person.email, place=place)
     assert done.returncode == 0 and "Ended 1 session, 2 grants and 1 request" in done.stdout, done
     listed, remaining = done.stdout.split("Values that")[1].split("Until the provider disables them")
     assert scene.db in listed and scene.api not in listed and "The audit trail reaches back to 20" in listed
@@ -66,17 +61,17 @@ def test_ends_sessions_grants_and_requests_and_lists_what_to_change(server, prov
     assert "only with approval" in remaining and "conclave operator find-value" in listed
     assert (person.read(scene.db), colleague.read(scene.api)) == (REVOKED, "ok")
     assert scene.approver.see(request)["State"] == "ended"
-    assert person.subject not in access(server, "list").stdout
-    assert known(server, person.email, place) == {"db": "current"}
+    assert person.subject not in access(runner_server, "list").stdout
+    assert known(runner_server, person.email, place) == {"db": "current"}
 
 
-def test_lists_every_way_to_learn_a_value(server, provider):
-    person = administrator(server, provider)
+def test_lists_every_way_to_learn_a_value(runner_server, provider):
+    person = administrator(runner_server, provider)
     names = ["get", "batch", "reference", "derived", "put", "relabelled", "described", "changed", "back", "partly"]
-    folder = new_folder(server, *names)
-    root, ssm, own_ssm = server.client(), server.client(service="ssm"), person.login.client("ssm")
+    folder = new_folder(runner_server, *names)
+    root, ssm, own_ssm = runner_server.client(), runner_server.client(service="ssm"), person.login.client("ssm")
     for name in ("path/one", "history", "ciphertext", "undecrypted"):
-        ssm.put_parameter(Name=f"/{folder}/{name}", Type="SecureString", Value="value", KeyId=make_key(server))
+        ssm.put_parameter(Name=f"/{folder}/{name}", Type="SecureString", Value="value", KeyId=make_key(runner_server))
     root.put_secret_value(SecretId=f"{folder}/partly", SecretString='{"token": "first", "key": "constant"}')
 
     seen = {
@@ -91,16 +86,16 @@ def test_lists_every_way_to_learn_a_value(server, provider):
     person.login.client("kms").decrypt(
         CiphertextBlob=base64.b64decode(encrypted["Value"]), EncryptionContext={"PARAMETER_ARN": encrypted["ARN"]}
     )
-    own_ssm.put_parameter(Name=f"/{folder}/written", Type="SecureString", Value="value", KeyId=make_key(server))
-    person.sm.create_secret(Name=f"{folder}/created", SecretString="value", KmsKeyId=make_key(server))
+    own_ssm.put_parameter(Name=f"/{folder}/written", Type="SecureString", Value="value", KeyId=make_key(runner_server))
+    person.sm.create_secret(Name=f"{folder}/created", SecretString="value", KmsKeyId=make_key(runner_server))
     person.sm.put_secret_value(SecretId=f"{folder}/put", SecretString="value")
     (version,) = person.sm.describe_secret(SecretId=f"{folder}/relabelled")["VersionIdsToStages"]
     person.sm.update_secret_version_stage(SecretId=f"{folder}/relabelled", VersionStage="blue", MoveToVersionId=version)
     person.sm.describe_secret(SecretId=f"{folder}/described")
-    derived = derived_session(server, person)
-    client_with_credentials(server, derived).get_secret_value(SecretId=f"{folder}/derived")
-    iam = server.client(service="iam")
-    owner = user(server).arn.rsplit("/", 1)[1]
+    derived = derived_session(runner_server, person)
+    client_with_credentials(runner_server, derived).get_secret_value(SecretId=f"{folder}/derived")
+    iam = runner_server.client(service="iam")
+    owner = user(runner_server).arn.rsplit("/", 1)[1]
     iam.delete_access_key(
         UserName=owner, AccessKeyId=iam.list_access_keys(UserName=owner)["AccessKeyMetadata"][0]["AccessKeyId"]
     )
@@ -125,17 +120,17 @@ def test_lists_every_way_to_learn_a_value(server, provider):
         "ciphertext",
         "written",
     ]
-    assert known(server, person.email) == {**dict.fromkeys(current, "current"), "partly": "partly-changed"}
-    (key,) = report(server, person.subject)["exposure"]["access_keys"]
+    assert known(runner_server, person.email) == {**dict.fromkeys(current, "current"), "partly": "partly-changed"}
+    (key,) = report(runner_server, person.subject)["exposure"]["access_keys"]
     assert (key["access_key_id"], key["user"].rsplit("/", 1)[1]) == (kept["AccessKeyId"], owner)
-    assert outcome(client_with_credentials(server, derived).list_secrets) == REVOKED
+    assert outcome(client_with_credentials(runner_server, derived).list_secrets) == REVOKED
 
 
 @BOTH_PLACES
-def test_lists_the_grants_that_they_gave(server, provider, place):
-    person, name = administrator(server, provider), new_name("given")
-    owner = user(server).arn.rsplit("/", 1)[1]
-    put_grant(server, Team=name, Pattern="by-another/*")
+def test_lists_the_grants_that_they_gave(runner_server, provider, place):
+    person, name = administrator(runner_server, provider), new_name("given")
+    owner = user(runner_server).arn.rsplit("/", 1)[1]
+    put_grant(runner_server, Team=name, Pattern="by-another/*")
     for words in (
         ("access", "grant", "--person", f"{name}@Example.org", "--admin"),
         ("access", "grant", "--team", name, "--read", "ssm:/kept/*"),
@@ -145,9 +140,9 @@ def test_lists_the_grants_that_they_gave(server, provider, place):
     ):
         done = person.run(*words)
         assert done.returncode == 0, done
-    access(server, "revoke", "--team", name, "--read", "revoked/*")
-    assert f"admin to the person {name}@example.org" in offboard(server, person.email, place=place).stdout
-    given = report(server, person.email, place=place)["exposure"]["given_grants"]
+    access(runner_server, "revoke", "--team", name, "--read", "revoked/*")
+    assert f"admin to the person {name}@example.org" in offboard(runner_server, person.email, place=place).stdout
+    given = report(runner_server, person.email, place=place)["exposure"]["given_grants"]
     assert [(grant["right"], grant["name"], grant.get("pattern")) for grant in given] == [
         ("admin", f"{name}@example.org", None),
         ("read", name, "ssm:/kept/*"),
@@ -157,42 +152,42 @@ def test_lists_the_grants_that_they_gave(server, provider, place):
 
 
 @BOTH_PLACES
-def test_takes_only_a_verified_name_of_one_person(server, provider, place):
-    folder = new_folder(server, "own", "foreign")
-    person = administrator(server, provider)
-    impostor = administrator(server, provider, email=person.email, email_verified=False, name=person.email)
+def test_takes_only_a_verified_name_of_one_person(runner_server, provider, place):
+    folder = new_folder(runner_server, "own", "foreign")
+    person = administrator(runner_server, provider)
+    impostor = administrator(runner_server, provider, email=person.email, email_verified=False, name=person.email)
     person.read(f"{folder}/own"), impostor.read(f"{folder}/foreign")
-    assert known(server, person.email, place) == {"own": "current"}
-    assert known(server, impostor.subject, place) == {"foreign": "current"}
+    assert known(runner_server, person.email, place) == {"own": "current"}
+    assert known(runner_server, impostor.subject, place) == {"foreign": "current"}
 
-    unverified = administrator(server, provider, email=f"eve-{place}@example.org", email_verified=False)
-    message = refusal(offboard(server, unverified.email, place=place))
+    unverified = administrator(runner_server, provider, email=f"eve-{place}@example.org", email_verified=False)
+    message = refusal(offboard(runner_server, unverified.email, place=place))
     assert "not a verified name" in message and unverified.subject in message
-    assert "did you mean" in refusal(offboard(server, person.email.replace("example", "exmple"), place=place))
+    assert "did you mean" in refusal(offboard(runner_server, person.email.replace("example", "exmple"), place=place))
 
-    successor = administrator(server, provider, email=person.email)
-    message = refusal(offboard(server, person.email, place=place))
+    successor = administrator(runner_server, provider, email=person.email)
+    message = refusal(offboard(runner_server, person.email, place=place))
     assert "2 people" in message and person.subject in message and successor.subject in message
-    namesake = administrator(server, provider, name=person.subject)
-    assert report(server, person.subject, place=place)["access"]["sessions"] == 1
+    namesake = administrator(runner_server, provider, name=person.subject)
+    assert report(runner_server, person.subject, place=place)["access"]["sessions"] == 1
     assert outcome(namesake.sm.list_secrets) == "ok"
     assert person.read(f"{folder}/own") == REVOKED
     assert [one.read(f"{folder}/own") for one in (successor, impostor, unverified)] == ["ok"] * 3
-    assert known(server, person.subject, place) == {"own": "current"}
+    assert known(runner_server, person.subject, place) == {"own": "current"}
 
 
 @pytest.mark.parametrize("has_session", [False, pytest.param(True, marks=LONG)])
-def test_keeps_the_grants_to_an_address_that_a_successor_has(server, provider, has_session):
-    person = administrator(server, provider)
-    successor = administrator(server, provider, email=person.email)
+def test_keeps_the_grants_to_an_address_that_a_successor_has(runner_server, provider, has_session):
+    person = administrator(runner_server, provider)
+    successor = administrator(runner_server, provider, email=person.email)
     if not has_session:
         successor.login.sign_out()
-    put_grant(server, Person=person.email, Pattern="successor/*")
-    put_grant(server, Person=person.subject, Pattern="leaver/*")
-    ended = report(server, person.subject)["access"]
+    put_grant(runner_server, Person=person.email, Pattern="successor/*")
+    put_grant(runner_server, Person=person.subject, Pattern="leaver/*")
+    ended = report(runner_server, person.subject)["access"]
     assert [grant["pattern"] for grant in ended["grants"]] == ["leaver/*"]
     assert [grant["pattern"] for grant in ended["remaining"] if grant["kind"] == "person"] == ["successor/*"]
-    assert ended["shared_addresses"] == [person.email] and person.email in access(server, "list").stdout
+    assert ended["shared_addresses"] == [person.email] and person.email in access(runner_server, "list").stdout
 
 
 @pytest.mark.parametrize(
@@ -203,9 +198,9 @@ def test_keeps_the_grants_to_an_address_that_a_successor_has(server, provider, h
         pytest.param(("secretsmanager:GetSecretValue", "ssm:GetParameter", "kms:*"), {"plain", "keyed"}, marks=LONG),
     ],
 )
-def test_compares_only_the_values_that_the_caller_may_read(server, provider, read_actions, compared):
-    person, folder, key = administrator(server, provider), new_name("guesses"), make_key(server)
-    sm, ssm, own_ssm = server.client(), server.client(service="ssm"), person.login.client("ssm")
+def test_compares_only_the_values_that_the_caller_may_read(runner_server, provider, read_actions, compared):
+    person, folder, key = administrator(runner_server, provider), new_name("guesses"), make_key(runner_server)
+    sm, ssm, own_ssm = runner_server.client(), runner_server.client(service="ssm"), person.login.client("ssm")
     expected = {}
     for kind, secret_key, parameter_key in (("plain", {}, {}), ("keyed", {"KmsKeyId": key}, {"KeyId": key})):
         for guess in ("right", "wrong"):
@@ -221,120 +216,131 @@ def test_compares_only_the_values_that_the_caller_may_read(server, provider, rea
                 expected |= {name: "current", f"ssm:/{name}": "current"}
             else:
                 expected[name] = "labelled"
-    caller = user(server, "conclave:ListExposedValues", *read_actions).credentials
-    values = call(server, caller, "ListExposedValues", subject=person.subject, session_names=[person.email])["values"]
+    caller = user(runner_server, "conclave:ListExposedValues", *read_actions).credentials
+    values = call(runner_server, caller, "ListExposedValues", subject=person.subject, session_names=[person.email])[
+        "values"
+    ]
     assert {value["name"]: value["state"] for value in values} == expected
     assert {value["not_rotatable_reason"] for value in values} == {"its rotation is off", "it is a parameter"}
 
 
 @LONG
-def test_lists_what_was_read_under_an_earlier_address(server, provider):
-    folder = new_folder(server, "before", "after")
-    person = administrator(server, provider)
+def test_lists_what_was_read_under_an_earlier_address(runner_server, provider):
+    folder = new_folder(runner_server, "before", "after")
+    person = administrator(runner_server, provider)
     person.read(f"{folder}/before")
-    put_grant(server, Person=person.subject, Pattern=f"{folder}/after")
+    put_grant(runner_server, Person=person.subject, Pattern=f"{folder}/after")
     provider.add_person(person.subject, email="married@example.org", email_verified=True)
     person.sign_in().read(f"{folder}/after")
     for name in ("married@example.org", person.subject):
-        assert known(server, name) == {"before": "current", "after": "current"}
-    assert report(server, "married@example.org")["access"]["sessions"] == 2
+        assert known(runner_server, name) == {"before": "current", "after": "current"}
+    assert report(runner_server, "married@example.org")["access"]["sessions"] == 2
 
 
 @LONG
-def test_finds_the_grants_of_a_person_without_a_session(server, provider):
-    put_grant(server, Person="newcomer@example.org", Pattern="new/*")
-    assert "1 grant" in offboard(server, "newcomer@example.org").stdout
-    assert "nobody called" in refusal(offboard(server, "newcomer@example.org"))
-    person = administrator(server, provider, email="o'neil@example.org")
-    put_grant(server, Person=person.email, Pattern="new/*")
-    granted = conclave("sign-in", "grant", "--email", person.email, "--role", "own", **server.client_environment())
+def test_finds_the_grants_of_a_person_without_a_session(runner_server, provider):
+    put_grant(runner_server, Person="newcomer@example.org", Pattern="new/*")
+    assert "1 grant" in offboard(runner_server, "newcomer@example.org").stdout
+    assert "nobody called" in refusal(offboard(runner_server, "newcomer@example.org"))
+    person = administrator(runner_server, provider, email="o'neil@example.org")
+    put_grant(runner_server, Person=person.email, Pattern="new/*")
+    granted = conclave(
+        "sign-in", "grant", "--email", person.email, "--role", "own", **runner_server.client_environment()
+    )
     assert granted.returncode == 0, granted.stderr
     person.login.sign_out()
-    done = offboard(server, person.subject)
+    done = offboard(runner_server, person.subject)
     assert "0 sessions, 1 grant" in done.stdout and "sign-in as the role own to the person o'neil@" in done.stdout, done
 
 
 @LONG
-def test_each_step_needs_its_own_right_and_a_failure_stops_no_other(server, provider):
-    secret = f"{new_folder(server, 'token')}/token"
-    enable_rotation(server, secret)
-    person = administrator(server, provider)
-    put_grant(server, Person=person.email, Pattern=secret)
+def test_each_step_needs_its_own_right_and_a_failure_stops_no_other(runner_server, provider):
+    secret = f"{new_folder(runner_server, 'token')}/token"
+    enable_rotation(runner_server, secret)
+    person = administrator(runner_server, provider)
+    put_grant(runner_server, Person=person.email, Pattern=secret)
     person.read(secret)
 
     def offboard_with(*actions: str) -> subprocess.CompletedProcess:
-        key = user(server, *actions).credentials
+        key = user(runner_server, *actions).credentials
         variables = {"AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
-        return offboard(server, person.email, "--rotate", **variables)
+        return offboard(runner_server, person.email, "--rotate", **variables)
 
     assert "conclave:DescribePerson" in refusal(offboard_with())
     done = offboard_with("conclave:DescribePerson", "conclave:ListExposedValues", "conclave:EndSignInSessions")
     assert done.returncode == 1 and "Ended 1 session, 0 grants" in done.stdout and secret in done.stdout, done
     assert "conclave:DeleteAccessGrant" in done.stderr and "secretsmanager:RotateSecret" in done.stderr
-    assert (person.read(secret), version_count(server, secret)) == (REVOKED, 1)
+    assert (person.read(secret), version_count(runner_server, secret)) == (REVOKED, 1)
 
 
 @LONG
-def test_a_laptop_covers_its_own_account_and_a_node_covers_all(server, provider):
-    other = new_account_root(server)
-    person = administrator(server, provider)
-    person.read(f"{new_folder(server, 'near')}/near")
+def test_a_laptop_covers_its_own_account_and_a_node_covers_all(runner_server, provider):
+    other = new_account_root(runner_server)
+    person = administrator(runner_server, provider)
+    person.read(f"{new_folder(runner_server, 'near')}/near")
     key = other.kms.create_key(Policy=policy(*(allow_statement(who, "kms:*") for who in (other.arn, ACCOUNT))))
     far = other.sm.create_secret(Name="far", SecretString="value", KmsKeyId=key["KeyMetadata"]["Arn"])["ARN"]
     other.sm.put_resource_policy(SecretId=far, ResourcePolicy=policy(allow_statement(ACCOUNT, "secretsmanager:*")))
     assert person.read(far) == "ok"
-    assert known(server, person.email) == {"near": "current"}
-    assert known(server, person.email, "node") == {"near": "current", "far": "current"}
-    assert "nobody called" in json.dumps(call(server, other.credentials, "DescribePerson", person=person.email))
-    hidden = call(server, other.credentials, "ListExposedValues", subject=person.subject, session_names=[person.email])
+    assert known(runner_server, person.email) == {"near": "current"}
+    assert known(runner_server, person.email, "node") == {"near": "current", "far": "current"}
+    assert "nobody called" in json.dumps(call(runner_server, other.credentials, "DescribePerson", person=person.email))
+    hidden = call(
+        runner_server, other.credentials, "ListExposedValues", subject=person.subject, session_names=[person.email]
+    )
     assert hidden["values"] == []
 
-    assert "Grant" in call(server, other.credentials, "PutAccessGrant", Person=person.email, Right="read", Pattern="*")
-    assert "only your account" in offboard(server, person.email).stdout
-    (grant,) = report(server, person.email, place="node")["access"]["grants"]
-    assert grant["account"] in other.arn and call(server, other.credentials, "ListAccessGrants")["Grants"] == []
+    assert "Grant" in call(
+        runner_server, other.credentials, "PutAccessGrant", Person=person.email, Right="read", Pattern="*"
+    )
+    assert "only your account" in offboard(runner_server, person.email).stdout
+    (grant,) = report(runner_server, person.email, place="node")["access"]["grants"]
+    assert grant["account"] in other.arn and call(runner_server, other.credentials, "ListAccessGrants")["Grants"] == []
 
 
 @LONG
-def test_merges_the_pages_of_a_long_trail(server, provider):
-    person, folder = administrator(server, provider), new_name("many")
+def test_merges_the_pages_of_a_long_trail(runner_server, provider):
+    person, folder = administrator(runner_server, provider), new_name("many")
     ssm = person.login.client("ssm")
     for number in range(520):
         ssm.put_parameter(Name=f"/{folder}/{number}", Type="String", Value="value")
     ssm.get_parameter(Name=f"/{folder}/0")
-    assert len(report(server, person.email)["exposure"]["values"]) == 520
+    assert len(report(runner_server, person.email)["exposure"]["values"]) == 520
 
 
 @LONG
 @pytest.mark.parametrize("place", ["laptop", "node"])
-def test_rotates_until_no_known_password_logs_in(server, provider, database, place):
-    folder = new_folder(server, "token", "manual", "unread")
+def test_rotates_until_no_known_password_logs_in(runner_server, provider, database, place):
+    folder = new_folder(runner_server, "token", "manual", "unread")
     logins = [
-        store_login(server, database, f"{folder}/{users}", users) for users in ("single-user", "alternating-users")
+        store_login(runner_server, database, f"{folder}/{users}", users)
+        for users in ("single-user", "alternating-users")
     ]
     for name in ("token", "unread"):
-        enable_rotation(server, f"{folder}/{name}")
-    person = administrator(server, provider)
+        enable_rotation(runner_server, f"{folder}/{name}")
+    person = administrator(runner_server, provider)
     names = ("token", "single-user", "alternating-users", "manual")
     assert {person.read(f"{folder}/{name}") for name in names} == {"ok"} and all(map(database.accepts, logins))
 
-    done = offboard(server, person.email, "--rotate", place=place)
+    done = offboard(runner_server, person.email, "--rotate", place=place)
     assert done.returncode == 0, done
     assert not any(map(database.accepts, logins))
-    assert database.accepts(json.loads(current_value(server, f"{folder}/alternating-users")))
-    assert [version_count(server, f"{folder}/{name}") for name in (*names, "unread")] == [2, 2, 3, 1, 1]
-    assert "change by hand: its rotation is off" in done.stdout and known(server, person.email) == {"manual": "current"}
+    assert database.accepts(json.loads(current_value(runner_server, f"{folder}/alternating-users")))
+    assert [version_count(runner_server, f"{folder}/{name}") for name in (*names, "unread")] == [2, 2, 3, 1, 1]
+    assert "change by hand: its rotation is off" in done.stdout and known(runner_server, person.email) == {
+        "manual": "current"
+    }
 
 
 @LONG
-def test_reports_a_rotation_that_fails(server, provider, database):
+def test_reports_a_rotation_that_fails(runner_server, provider, database):
     secret = new_name("broken")
-    login = store_login(server, database, secret, "single-user")
+    login = store_login(runner_server, database, secret, "single-user")
     database.set_password(login.with_changes(password="changed behind its back"))
-    person = administrator(server, provider)
+    person = administrator(runner_server, provider)
     person.read(secret)
     for place in ("laptop", "node"):
-        done = offboard(server, person.email, "--rotate", place=place)
+        done = offboard(runner_server, person.email, "--rotate", place=place)
         assert done.returncode == 1 and f"Cannot rotate {secret}: its rotation fails" in done.stderr, done
         assert secret in done.stdout and "Rotated" not in done.stdout
 
@@ -384,11 +390,11 @@ def test_an_audit_gap_counts_only_if_calls_were_answered(tmp_path, provider, on_
         node.end()
 
 
-def test_usage_tells_people_apart_and_filters_by_one(server, provider):
-    folder = new_folder(server, "shared", "private")
-    first, second = (administrator(server, provider) for _ in range(2))
+def test_usage_tells_people_apart_and_filters_by_one(runner_server, provider):
+    folder = new_folder(runner_server, "shared", "private")
+    first, second = (administrator(runner_server, provider) for _ in range(2))
     first.read(f"{folder}/shared"), second.read(f"{folder}/shared"), second.read(f"{folder}/private")
-    (secret,) = admin_json(server, "secret", "usage", f"{folder}/shared")[0]["secrets"]
+    (secret,) = admin_json(runner_server, "secret", "usage", f"{folder}/shared")[0]["secrets"]
     assert secret["readers"] == sorted([first.login.arn, second.login.arn])
-    (secret,) = admin_json(server, "secret", "usage", "--principal", first.email)[0]["secrets"]
+    (secret,) = admin_json(runner_server, "secret", "usage", "--principal", first.email)[0]["secrets"]
     assert (secret["name"], secret["readers"]) == (f"{folder}/shared", [first.login.arn])

@@ -1,7 +1,5 @@
 """Where the audit trail has a gap, offboarding lists what the person could have read."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import json
@@ -10,13 +8,13 @@ from types import SimpleNamespace
 import pytest
 
 from support.audit import AUDITED, wait_for_records
-from support.exposure import administrator, enable_rotation, offboard, provider, version_count  # noqa: F401
+from support.exposure import administrator, enable_rotation, offboard, version_count
 from support.grants import Person, access, call, put_grant
 from support.keys import SHORT, user
 from support.marks import LONG
-from support.node import Node
 from support.operator import conclave
 from support.runner import running_runner
+from support.running import running_node
 from support.sign_in import enable
 from support.trail_gaps import prune_trail
 
@@ -30,10 +28,8 @@ OF_DEV = {"dev/db", "ssm:/dev/url", "revoked/db", "replaced/db", "expired/db"}
 @pytest.fixture(scope="module")
 def scene(tmp_path_factory, provider):
     """A node that has deleted the records of its people's sign-ins."""
-    node = Node(tmp_path_factory.mktemp("gaps"), options=(*AUDITED, *SHORT))
-    try:
-        node.init()
-        enable(node.start(), provider)
+    with running_node(tmp_path_factory.mktemp("gaps"), options=(*AUDITED, *SHORT)) as node:
+        enable(node, provider)
         for name in SECRETS:
             node.client().create_secret(Name=name, SecretString="first")
         ssm = node.client(service="ssm")
@@ -68,8 +64,6 @@ def scene(tmp_path_factory, provider):
         ssm.put_parameter(Name="/dev/later", Type="String", Value="first")
         access(node, "revoke", "--team", "dev", "--read", "revoked/*")
         yield SimpleNamespace(node=node, people=people, key=key)
-    finally:
-        node.end()
 
 
 def incomplete_report(node, *arguments, place="laptop"):

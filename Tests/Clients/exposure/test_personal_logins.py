@@ -1,7 +1,5 @@
 """Access to a real database ends with the approval, or is a finding until it does."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import json
@@ -13,10 +11,9 @@ import pytest
 from botocore.exceptions import ClientError
 
 from support.admin import admin_json
-from support.audit import AUDITED
 from support.copies import OldSnapshot, command_output
 from support.databases import SERVERS, Database, PostgreSQL
-from support.exposure import known, offboard, provider, store_login, version_count  # noqa: F401
+from support.exposure import known, offboard, store_login, version_count
 from support.findings import findings_with_code
 from support.functions import command, register, rotation, wait_for_event
 from support.grants import GrantedUser, OnRequest, Person, call, put_grant
@@ -51,17 +48,6 @@ ONLY_POSTGRESQL = pytest.mark.parametrize("database", [PostgreSQL], indirect=Tru
 def database(request: pytest.FixtureRequest) -> Iterator[Database]:
     with prepared_database(request.param) as started:
         yield started
-
-
-@pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory, provider) -> Iterator[Node]:
-    node = Node(tmp_path_factory.mktemp("personal"), options=(*AUDITED, *SHORT))
-    try:
-        node.init()
-        enable(node.start(), provider)
-        yield node
-    finally:
-        node.end()
 
 
 def runner_for(node: Node, database: Database, **options) -> AbstractContextManager:

@@ -22,7 +22,8 @@ from support.functions import Invocation, policy
 from support.keys import allow_statement
 from support.marks import sample
 from support.node import new_name, new_token, new_value
-from support.regions import AWAY, Regions
+from support.regions import AWAY
+from support.running import running_regions
 from support.sign_in import ScriptedProvider
 from support.signing_keys import MAC, SIGN
 from support.waiting import wait_for
@@ -419,12 +420,11 @@ OTHERS = {
 
 @pytest.fixture(scope="module")
 def shared_regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SharedRegions]:
-    regions = Regions(tmp_path_factory.mktemp("denials"))
-    try:
-        with ScriptedProvider(tmp_path_factory.mktemp("provider")) as provider:
-            yield SharedRegions(regions, provider)
-    finally:
-        regions.end()
+    with (
+        running_regions(tmp_path_factory.mktemp("denials")) as regions,
+        ScriptedProvider(tmp_path_factory.mktemp("provider")) as provider,
+    ):
+        yield SharedRegions(regions, provider)
 
 
 def test_every_server_operation_is_in_the_table(make_node):

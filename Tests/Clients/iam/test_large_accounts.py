@@ -1,8 +1,5 @@
 """A change costs the same in a large account as in a small one."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import statistics
@@ -13,7 +10,7 @@ import pytest
 from support.functions import TRUST, policy
 from support.identities import client_with_credentials
 from support.keys import new_account_root, user
-from support.large_accounts import in_parallel, quiet_node  # noqa: F401
+from support.large_accounts import in_parallel
 from support.marks import LONG
 from support.node import new_name
 

@@ -7,7 +7,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.cluster import Cluster
 from support.identities import client_with_credentials
 from support.keys import outcome, user
 from support.large_accounts import PARALLEL, in_parallel
@@ -16,15 +15,7 @@ from support.node import new_name, new_value
 
 pytestmark = [pytest.mark.about("iam"), LONG]
 
-
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
-    # Auditing is off, because its anchors would count as log entries.
-    new_cluster = Cluster(tmp_path_factory.mktemp("parallel"), options=["--audit", "false"])
-    try:
-        yield new_cluster.start()
-    finally:
-        new_cluster.end()
+CLUSTER_OPTIONS = ("--audit", "false")
 
 
 @pytest.mark.timeout(600)

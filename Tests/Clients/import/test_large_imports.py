@@ -1,15 +1,11 @@
 """The cost of `conclave import` on a large file."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import resource
 
 import pytest
 
-from support.large_accounts import quiet_node  # noqa: F401
 from support.marks import LONG
 from support.operator import conclave
 

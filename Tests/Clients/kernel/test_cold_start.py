@@ -21,15 +21,6 @@ NEEDS_FAKETIME = pytest.mark.skipif(LIBRARY is None, reason="libfaketime is miss
 RENEWED = "the node certificate is renewed"
 
 
-@pytest.fixture
-def cluster(tmp_path):
-    new_cluster = Cluster(tmp_path)
-    try:
-        yield new_cluster.start()
-    finally:
-        new_cluster.end()
-
-
 def start_on_day(day: int, *nodes: Node, wait: bool = True) -> None:
     skew = timedelta(days=day)
     environment = {"LD_PRELOAD": LIBRARY, "FAKETIME": f"+{int(skew.total_seconds())}", "DONT_FAKE_MONOTONIC": "1"}
@@ -69,19 +60,19 @@ def api_certificate_expiry(node: Node) -> float:
 
 
 @NEEDS_FAKETIME
-def test_a_cluster_starts_after_400_days_without_power(cluster):
-    secret = store_secret(cluster)
-    start_on_day(400, *cluster.nodes)
-    wait_until_all_read(cluster.nodes, *secret)
-    wait_for_log(RENEWED, *cluster.nodes)
-    assert all(api_certificate_expiry(node) > time.time() + 400 * 86_400 for node in cluster.nodes)
+def test_a_cluster_starts_after_400_days_without_power(own_cluster):
+    secret = store_secret(own_cluster)
+    start_on_day(400, *own_cluster.nodes)
+    wait_until_all_read(own_cluster.nodes, *secret)
+    wait_for_log(RENEWED, *own_cluster.nodes)
+    assert all(api_certificate_expiry(node) > time.time() + 400 * 86_400 for node in own_cluster.nodes)
 
 
 @NEEDS_FAKETIME
 @LONG
-def test_node_rejoins_after_the_other_nodes_old_certificates_expired(cluster):
-    secret = store_secret(cluster)
-    *others, away = cluster.nodes
+def test_node_rejoins_after_the_other_nodes_old_certificates_expired(own_cluster):
+    secret = store_secret(own_cluster)
+    *others, away = own_cluster.nodes
     away.kill()
     start_on_day(26, *others)
     wait_for_log("this node's new certificate is ready", *others)
@@ -89,44 +80,44 @@ def test_node_rejoins_after_the_other_nodes_old_certificates_expired(cluster):
     wait_until_all_read(others, *secret)
     assert not any(RENEWED in node.log.read_text() for node in others)
     start_on_day(70, away)
-    wait_until_all_read(cluster.nodes, *secret)
-    wait_for_log(RENEWED, *cluster.nodes)
+    wait_until_all_read(own_cluster.nodes, *secret)
+    wait_for_log(RENEWED, *own_cluster.nodes)
 
 
 @NEEDS_FAKETIME
 @LONG
-def test_node_removed_while_down_cannot_rejoin(cluster):
+def test_node_removed_while_down_cannot_rejoin(own_cluster):
     """A fourth node stays down, so that the others keep the keys that the removed node knows."""
-    *others, removed = cluster.nodes
-    away = cluster.join()
-    number = cluster.number(removed)
-    cluster.wait_until_healthy()
+    *others, removed = own_cluster.nodes
+    away = own_cluster.join()
+    number = own_cluster.number(removed)
+    own_cluster.wait_until_healthy()
     removed.kill()
-    cluster.run_on_any_node(lambda data: cluster.program.remove(data, number))
+    own_cluster.run_on_any_node(lambda data: own_cluster.program.remove(data, number))
     away.kill()
     start_on_day(400, *others)
     start_on_day(400, removed, wait=False)
     wait_for_log(f"node {number} was removed from the cluster", removed)
 
 
-def test_join_finds_the_peers_after_all_addresses_have_changed(cluster):
-    secret = store_secret(cluster)
-    for node in cluster.nodes:
+def test_join_finds_the_peers_after_all_addresses_have_changed(own_cluster):
+    secret = store_secret(own_cluster)
+    for node in own_cluster.nodes:
         node.kill()
         move(node)
-    for node in cluster.nodes:
-        node.start(same_port=True, options=["--join", ",".join(peer.peer_address for peer in cluster.nodes)])
-    wait_until_known(cluster)
-    wait_until_all_read(cluster.nodes, *secret)
+    for node in own_cluster.nodes:
+        node.start(same_port=True, options=["--join", ",".join(peer.peer_address for peer in own_cluster.nodes)])
+    wait_until_known(own_cluster)
+    wait_until_all_read(own_cluster.nodes, *secret)
 
 
 @LONG
-def test_nodes_with_swapped_addresses_reconnect_through_one_join_address(cluster):
-    addresses = [node.peer_address for node in cluster.nodes]
-    for node, address in zip(cluster.nodes, addresses[1:] + addresses[:1]):
+def test_nodes_with_swapped_addresses_reconnect_through_one_join_address(own_cluster):
+    addresses = [node.peer_address for node in own_cluster.nodes]
+    for node, address in zip(own_cluster.nodes, addresses[1:] + addresses[:1]):
         node.kill()
         node.peer_address = address
-    for node in cluster.nodes:
+    for node in own_cluster.nodes:
         node.start(same_port=True, options=["--join", addresses[0]])
-    cluster.wait_until_healthy()
-    wait_until_all_read(cluster.nodes, *store_secret(cluster))
+    own_cluster.wait_until_healthy()
+    wait_until_all_read(own_cluster.nodes, *store_secret(own_cluster))

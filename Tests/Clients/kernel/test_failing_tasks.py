@@ -6,7 +6,6 @@ from contextlib import contextmanager
 
 import pytest
 
-from support.cluster import Cluster
 from support.findings import (
     SECONDS,
     WATCHED,
@@ -23,16 +22,8 @@ from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("kernel"), LONG]
 
+CLUSTER_OPTIONS = WATCHED
 CODE = "task-failing"
-
-
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
-    made = Cluster(tmp_path_factory.mktemp("cluster"), options=WATCHED)
-    try:
-        yield made.start()
-    finally:
-        made.end()
 
 
 @contextmanager

@@ -11,13 +11,13 @@ import ssl
 
 import pytest
 
-from support.cluster import Cluster
 from support.damage import wait_until_repaired
 from support.files import damage_byte, damage_command, damage_random_byte, data_files
 from support.findings import WATCHED, findings_with_code, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
 from support.node import START_SECONDS, new_name, new_value
 from support.operator import conclave
+from support.running import running_cluster
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel")
@@ -46,11 +46,8 @@ class Ledger(dict):
 
 @pytest.fixture
 def cluster(tmp_path):
-    made = Cluster(tmp_path, options=WATCHED)
-    try:
-        yield made.start()
-    finally:
-        made.end()
+    with running_cluster(tmp_path, options=WATCHED) as made:
+        yield made
 
 
 def verify(node):

@@ -27,14 +27,7 @@ from test_ops import is_healthy
 
 pytestmark = pytest.mark.about("kernel")
 
-
-@pytest.fixture
-def cluster(tmp_path):
-    new_cluster = Cluster(tmp_path, options=WATCHED)
-    try:
-        yield new_cluster.start()
-    finally:
-        new_cluster.end()
+CLUSTER_OPTIONS = WATCHED
 
 
 def restart(cluster: Cluster, node, environment: dict) -> None:
@@ -43,20 +36,20 @@ def restart(cluster: Cluster, node, environment: dict) -> None:
     cluster.wait_until_healthy()
 
 
-def test_leader_with_a_hung_state_store_is_unhealthy_and_steps_down(cluster, tmp_path):
-    _, (node, other) = cluster.leader_and_others()
-    number = cluster.number(node)
+def test_leader_with_a_hung_state_store_is_unhealthy_and_steps_down(own_cluster, tmp_path):
+    _, (node, other) = own_cluster.leader_and_others()
+    number = own_cluster.number(node)
     trigger = tmp_path / "trigger"
     name = new_name()
-    restart(cluster, node, failing_syncs("state/data.mdb", trigger, seconds=600))
-    wait_for(lambda: leads_when_asked(cluster, node, number), START_SECONDS, "the node to lead")
+    restart(own_cluster, node, failing_syncs("state/data.mdb", trigger, seconds=600))
+    wait_for(lambda: leads_when_asked(own_cluster, node, number), START_SECONDS, "the node to lead")
     assert is_healthy(node)
 
     trigger.touch()
     other.client().create_secret(Name=name, SecretString=new_value())
     assert wait_for_finding(node, "disk-hangs", f"node {number}")["severity"] == "critical"
     assert not is_healthy(node)
-    wait_for(lambda: cluster.leader() is not node, START_SECONDS, "another leader", every=0.2)
+    wait_for(lambda: own_cluster.leader() is not node, START_SECONDS, "another leader", every=0.2)
     value = new_value()
     other.client().put_secret_value(SecretId=name, SecretString=value)
     assert findings.findings_with_code(other, "disk-hangs", f"node {number}")
@@ -73,11 +66,11 @@ def test_leader_with_a_hung_state_store_is_unhealthy_and_steps_down(cluster, tmp
 
 
 @LONG
-def test_slow_disk_raises_a_finding(cluster, tmp_path):
-    leader, (node, _) = cluster.leader_and_others()
-    number = cluster.number(node)
+def test_slow_disk_raises_a_finding(own_cluster, tmp_path):
+    leader, (node, _) = own_cluster.leader_and_others()
+    number = own_cluster.number(node)
     trigger = tmp_path / "trigger"
-    restart(cluster, node, failing_syncs(".wal", trigger, seconds=3))
+    restart(own_cluster, node, failing_syncs(".wal", trigger, seconds=3))
     trigger.touch()
 
     def is_reported_under_writes() -> bool:
@@ -115,25 +108,25 @@ def lose_a_committed_write(cluster: Cluster, name: str) -> tuple:
     return first, number
 
 
-def test_node_with_a_committed_write_the_others_lost_stays_out_and_keeps_it(cluster, tmp_path):
+def test_node_with_a_committed_write_the_others_lost_stays_out_and_keeps_it(own_cluster, tmp_path):
     name = new_name()
     snapshot = tmp_path / "kept"
-    first, number = lose_a_committed_write(cluster, name)
-    second = cluster.nodes[1]
+    first, number = lose_a_committed_write(own_cluster, name)
+    second = own_cluster.nodes[1]
     finding = wait_for_finding(second, "log-conflict", f"node {number}")
     assert finding["severity"] == "critical" and f"Keep the data directory of node {number}" in finding["advice"]
     assert not is_healthy(first)
     assert "No further node may be lost" in conclave("cluster", "status", "--data-dir", second.data).stdout
 
     # With the other nodes down, the node can only learn of the conflict from its own disk.
-    for node in cluster.nodes:
+    for node in own_cluster.nodes:
         node.kill()
     first.start(same_port=True)
     assert (
         findings.findings_with_code(first, "log-conflict")
         and first.call("GetSecretValue", {"SecretId": name}).status == 503
     )
-    for node in cluster.nodes[1:]:
+    for node in own_cluster.nodes[1:]:
         node.start(same_port=True, wait=False)
     second.wait_until_serving()
 
@@ -154,11 +147,11 @@ def test_node_with_a_committed_write_the_others_lost_stays_out_and_keeps_it(clus
 
 
 @LONG
-def test_cluster_can_be_recovered_from_the_conflicting_node(cluster):
+def test_cluster_can_be_recovered_from_the_conflicting_node(own_cluster):
     name = new_name()
-    first, number = lose_a_committed_write(cluster, name)
+    first, number = lose_a_committed_write(own_cluster, name)
     wait_for_finding(first, "log-conflict", f"node {number}")
-    cluster.end()
+    own_cluster.end()
     done = conclave("cluster", "recover", "--accept-data-loss", "--data-dir", first.data)
     assert done.returncode == 0, done.stderr
     assert first.start(same_port=True).client().get_secret_value(SecretId=name)["SecretString"] == "confirmed"

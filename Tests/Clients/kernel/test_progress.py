@@ -60,11 +60,8 @@ def terminal_output(node: Node, *arguments: object, term: str = "xterm", status:
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory):
-    node = Node(tmp_path_factory.mktemp("progress"), log_level="info")
-    node.init()
-    yield node.start()
-    node.end()
+def node(quiet_node):
+    return quiet_node
 
 
 def test_each_long_command_shows_and_erases_a_progress_line(node, tmp_path):

@@ -22,6 +22,7 @@ from support.marks import LONG
 from support.metrics import metrics
 from support.node import Node, new_name, new_token, with_options
 from support.parameters import User, statement
+from support.running import running_node
 from support.waiting import wait_for
 from support.wire import Connection
 
@@ -38,12 +39,8 @@ def header(address: str) -> bytes:
 @pytest.fixture(scope="module")
 def proxied(tmp_path_factory):
     options = [*AUDITED, "--proxy-protocol-from", f"fd00::/64,{BALANCER}", "--tls-names", "secrets.example.org"]
-    node = Node(tmp_path_factory.mktemp("proxied"), options=options)
-    node.init()
-    try:
-        yield node.start()
-    finally:
-        node.end()
+    with running_node(tmp_path_factory.mktemp("proxied"), options=options) as node:
+        yield node
 
 
 def recorded_address(node: Node, connection) -> str:

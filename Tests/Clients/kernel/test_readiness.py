@@ -1,6 +1,5 @@
 """What node, agent and runner report to systemd's socket. Tests/Deploy runs their units."""
 
-# ruff: noqa: F811
 from __future__ import annotations
 
 import os
@@ -9,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from support.agent import Agent, cluster, pod, put, start, wait_for_log  # noqa: F401
+from support.agent import Agent, put, wait_for_log
 from support.cluster import Cluster
 from support.marks import LONG
 from support.node import new_name
@@ -61,29 +60,31 @@ def test_node_without_a_majority_is_ready(tmp_path: Path, systemd, request) -> N
     systemd.wait_for_status("serving")
 
 
-def test_agent_is_ready_when_all_files_exist(cluster, pod, start, systemd, tmp_path: Path) -> None:
+def test_agent_is_ready_when_all_files_exist(fake_cluster, pod, start_agent, systemd, tmp_path: Path) -> None:
     late = tmp_path / "y\nz"
-    put(cluster, "x", "pl41n-x")
-    start(pod | systemd.environment, f"--secret=x={tmp_path}/x", f"--secret=y={late}")
+    put(fake_cluster, "x", "pl41n-x")
+    start_agent(pod | systemd.environment, f"--secret=x={tmp_path}/x", f"--secret=y={late}")
     assert systemd.receive() == {"STATUS": f"cannot write {tmp_path}/y z yet; see the log"}
-    put(cluster, "y", "pl41n-y")
+    put(fake_cluster, "y", "pl41n-y")
     assert systemd.wait_until_ready() == "running"
     assert late.read_text() == "pl41n-y"
 
 
-def test_agent_is_ready_with_old_files_during_an_outage(cluster, pod, systemd, tmp_path: Path, request) -> None:
+def test_agent_is_ready_with_old_files_during_an_outage(fake_cluster, pod, systemd, tmp_path: Path, request) -> None:
     (tmp_path / "x").write_text("old")
-    cluster.refusal = 503
+    fake_cluster.refusal = 503
     request.addfinalizer(Agent(tmp_path, pod | systemd.environment, f"--secret=x={tmp_path}/x").stop)
     assert systemd.wait_until_ready().startswith("has no credentials")
 
 
-def test_reload_command_neither_delays_readiness_nor_gets_the_socket(cluster, pod, start, systemd, tmp_path) -> None:
+def test_reload_command_neither_delays_readiness_nor_gets_the_socket(
+    fake_cluster, pod, start_agent, systemd, tmp_path
+) -> None:
     (tmp_path / "x").write_text("old")
-    put(cluster, "x", "pl41n-x")
+    put(fake_cluster, "x", "pl41n-x")
     os.mkfifo(tmp_path / "pipe")
     command = f"echo ${{NOTIFY_SOCKET-unset}} >{tmp_path}/pipe"
-    start(pod | systemd.environment, f"--secret=x={tmp_path}/x", "--reload-command", command)
+    start_agent(pod | systemd.environment, f"--secret=x={tmp_path}/x", "--reload-command", command)
     systemd.wait_until_ready()
     assert (tmp_path / "x").read_text() == "pl41n-x"
     assert (tmp_path / "pipe").read_text() == "unset\n"
@@ -92,8 +93,8 @@ def test_reload_command_neither_delays_readiness_nor_gets_the_socket(cluster, po
 @pytest.mark.parametrize(
     "name", ["{folder}/missing", "relative", "{folder}/" + "x" * 200], ids=["gone", "form", "long"]
 )
-def test_unusable_socket_is_only_a_warning(pod, start, tmp_path: Path, name: str) -> None:
-    agent = start(pod | {"NOTIFY_SOCKET": name.format(folder=tmp_path)})
+def test_unusable_socket_is_only_a_warning(pod, start_agent, tmp_path: Path, name: str) -> None:
+    agent = start_agent(pod | {"NOTIFY_SOCKET": name.format(folder=tmp_path)})
     wait_for_log(agent, "systemd was not told")
     assert agent.stop() == 0
 

@@ -21,6 +21,7 @@ from support.marks import IS_LONG, LONG
 from support.node import START_SECONDS, executable, new_name
 from support.operator import conclave, refusal
 from support.release import previous_executable
+from support.running import running_cluster
 from support.waiting import wait_for
 from test_ops import is_healthy
 
@@ -34,13 +35,10 @@ def destroy_initial_keys(node):
 
 @pytest.fixture(scope="module")
 def shared_cluster(tmp_path_factory):
-    made = Cluster(tmp_path_factory.mktemp("repair"), options=WATCHED)
-    try:
-        guarded = create_access_fixture(made.start().nodes[0])
+    with running_cluster(tmp_path_factory.mktemp("repair"), options=WATCHED) as made:
+        guarded = create_access_fixture(made.nodes[0])
         destroy_initial_keys(made.nodes[0])
         yield made, guarded
-    finally:
-        made.end()
 
 
 @pytest.fixture

@@ -21,7 +21,6 @@ from cryptography import x509
 from harness.network import free_ports
 from support import audit
 from support.admin import admin_output, cluster_status
-from support.cluster import Cluster
 from support.copies import OldSnapshot, is_accepted, replace_seal
 from support.keyring import Keys, decrypt_prefix
 from support.marks import LONG
@@ -29,28 +28,21 @@ from support.node import START_SECONDS, Node, new_name, new_token, new_value
 from support.operator import conclave, refusal
 from support.regions import AWAY, HOME, Regions
 from support.release import FIXTURES, previous_executable, state_hashes_match, unpack
+from support.running import running_regions
 from support.waiting import wait_for
 from support.wire import tls_context
 
 pytestmark = pytest.mark.about("kernel")
+
+CLUSTER_OPTIONS = ("--audit", "true")
 PEER_ALPN = "conclave-peer/1"
 REGION_ALPN = "conclave-region/1"
 
 
 @pytest.fixture
-def cluster(tmp_path):
-    made = Cluster(tmp_path / "cluster", options=["--audit", "true"])
-    try:
-        yield made.start()
-    finally:
-        made.end()
-
-
-@pytest.fixture
 def regions(tmp_path):
-    made = Regions(tmp_path)
-    yield made
-    made.end()
+    with running_regions(tmp_path) as made:
+        yield made
 
 
 def rotate(node: Node, *options: str) -> str:
@@ -201,21 +193,21 @@ def test_old_snapshot_yields_no_valid_credentials_after_seals_keys_and_ca_are_re
         snapshot.end()
 
 
-def test_ca_rotation_fails_no_request_and_locks_out_a_restored_copy(cluster, tmp_path):
-    first, second, _ = cluster.nodes
+def test_ca_rotation_fails_no_request_and_locks_out_a_restored_copy(own_cluster, tmp_path):
+    first, second, _ = own_cluster.nodes
     copy = restore_copy(first, tmp_path / "copy")
     copy_credential = export_peer_credential(copy)
     old = shutil.copy(first.ca_file, tmp_path / "old.pem")
     bundle = shutil.copy(first.ca_file, tmp_path / "bundle.pem")
-    assert all(accepts_certificate(node, copy_credential, PEER_ALPN) for node in cluster.nodes)
+    assert all(accepts_certificate(node, copy_credential, PEER_ALPN) for node in own_cluster.nodes)
     assert "no rotation" in rotate_error(first, "--finish")
 
-    with load_without_retries(cluster.nodes, bundle), first.connect(timeout=120) as idle:
+    with load_without_retries(own_cluster.nodes, bundle), first.connect(timeout=120) as idle:
         assert "--finish" in rotate(first)
         both = authorities(first)
         assert len(both) == 2 and both[0].subject != both[1].subject
         rotate(second)
-        assert all(authorities(node) == both and is_trusted(node, old) for node in cluster.nodes), (
+        assert all(authorities(node) == both and is_trusted(node, old) for node in own_cluster.nodes), (
             "clients have time to get the bundle"
         )
         shutil.copy(first.ca_file, bundle)
@@ -228,9 +220,9 @@ def test_ca_rotation_fails_no_request_and_locks_out_a_restored_copy(cluster, tmp
             "both links to each peer to be replaced",
         )
 
-    cluster.wait_until_healthy()
+    own_cluster.wait_until_healthy()
     assert "authority_rotation" not in cluster_status(first)
-    for node in cluster.nodes:
+    for node in own_cluster.nodes:
         assert authorities(node) == both[1:] and is_trusted(node, first.ca_file) and not is_trusted(node, old)
         assert not accepts_certificate(node, copy_credential, PEER_ALPN) and accepts_certificate(
             node, export_peer_credential(second), PEER_ALPN
@@ -249,28 +241,28 @@ def test_ca_rotation_fails_no_request_and_locks_out_a_restored_copy(cluster, tmp
         assert audit.wait_for_records(first, action)
 
     # A node that joins now replays the whole rotation from the log.
-    late = cluster.join()
+    late = own_cluster.join()
     assert authorities(late) == both[1:]
-    cluster.wait_until_healthy()
+    own_cluster.wait_until_healthy()
     wait_for(lambda: state_hashes_match(cluster_status(first)), START_SECONDS, "all nodes to have one state", every=0.2)
 
 
 @LONG
-def test_ca_rotation_waits_for_a_stopped_node_and_survives_a_leader_crash(cluster):
-    leader, (watcher, absent) = cluster.leader_and_others()
-    number = cluster.number(absent)
+def test_ca_rotation_waits_for_a_stopped_node_and_survives_a_leader_crash(own_cluster):
+    leader, (watcher, absent) = own_cluster.leader_and_others()
+    number = own_cluster.number(absent)
     absent.kill()
     rotate(watcher, "--no-wait")
     wait_for_rotation_status(watcher, phase="trusting", waiting_for_nodes=[number])
     assert f"It waits for node {number} " in conclave("cluster", "status", "--data-dir", watcher.data).stdout
     assert f"lock out node {number} " in rotate_error(watcher, "--finish")
     absent.start(same_port=True)
-    assert len(authorities(cluster.join())) == 2
-    cluster.wait_until_healthy()
+    assert len(authorities(own_cluster.join())) == 2
+    own_cluster.wait_until_healthy()
     rotate(watcher)
 
-    leader, (watcher, *_) = cluster.leader_and_others()
-    number = cluster.number(leader)
+    leader, (watcher, *_) = own_cluster.leader_and_others()
+    number = own_cluster.number(leader)
     rotate(watcher, "--finish", "--no-wait")
     leader.kill()
     wait_for(
@@ -285,8 +277,8 @@ def test_ca_rotation_waits_for_a_stopped_node_and_survives_a_leader_crash(cluste
         "the next leader to finish",
         every=0.2,
     )
-    cluster.wait_until_healthy()
-    assert all(len(authorities(node)) == 1 and is_trusted(node, watcher.ca_file) for node in cluster.nodes)
+    own_cluster.wait_until_healthy()
+    assert all(len(authorities(node)) == 1 and is_trusted(node, watcher.ca_file) for node in own_cluster.nodes)
 
 
 @LONG
@@ -395,17 +387,17 @@ def test_both_cas_survive_key_rotation_and_restore_between_the_steps(own_node, t
 
 
 @LONG
-def test_the_survivor_of_a_lost_majority_finishes_the_rotation(cluster):
-    survivor, *lost = cluster.nodes
+def test_the_survivor_of_a_lost_majority_finishes_the_rotation(own_cluster):
+    survivor, *lost = own_cluster.nodes
     rotate(survivor)
     new = authorities(survivor)[1:]
     rotate(survivor, "--finish", "--no-wait")
-    cluster.end()
+    own_cluster.end()
     admin_output(survivor, "cluster", "recover", "--accept-data-loss")
-    cluster.nodes = [survivor.start(same_port=True, wait=False)]
+    own_cluster.nodes = [survivor.start(same_port=True, wait=False)]
     wait_for(lambda: authorities(survivor) == new, START_SECONDS, "the old authority to be dropped", every=0.2)
     wait_for(lambda: "authority_rotation" not in cluster_status(survivor), START_SECONDS, "the end", every=0.2)
-    assert authorities(cluster.join()) == new and not accepts_certificate(
+    assert authorities(own_cluster.join()) == new and not accepts_certificate(
         survivor, export_peer_credential(lost[0]), PEER_ALPN
     )
 

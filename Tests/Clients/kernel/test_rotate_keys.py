@@ -11,7 +11,6 @@ import pytest
 
 from support import audit, identities
 from support.admin import admin_output, cluster_status
-from support.cluster import Cluster
 from support.contents import all_secrets, as_json
 from support.keyring import FINGERPRINT, Keys, contents, memory
 from support.keys import make_key
@@ -26,14 +25,7 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel")
 
-
-@pytest.fixture
-def cluster(tmp_path):
-    made = Cluster(tmp_path / "cluster", options=["--ops-listen", "127.0.0.1:0"])
-    try:
-        yield made.start()
-    finally:
-        made.end()
+CLUSTER_OPTIONS = ("--ops-listen", "127.0.0.1:0")
 
 
 def rotate(node: Node, *options: str) -> str:
@@ -134,8 +126,8 @@ def test_data_of_the_first_release_can_be_rekeyed_after_the_upgrade(tmp_path):
 
 
 @LONG
-def test_key_rotation_survives_a_leader_crash_and_joins_during_the_rewrap(cluster, tmp_path):
-    leader, (watcher, _) = cluster.leader_and_others()
+def test_key_rotation_survives_a_leader_crash_and_joins_during_the_rewrap(own_cluster, tmp_path):
+    leader, (watcher, _) = own_cluster.leader_and_others()
     with leader.connect(timeout=60) as connection:
         for batch in range(250):
             bodies = [
@@ -144,34 +136,35 @@ def test_key_rotation_survives_a_leader_crash_and_joins_during_the_rewrap(cluste
             ]
             connection.send(b"".join(leader.sign("CreateSecret", body).render() for body in bodies))
             assert [connection.read_answer().status for _ in bodies] == [200] * 8
-    load = Load(cluster)
+    load = Load(own_cluster)
     rotate(watcher, "--no-wait")
     wait_for_key_status(watcher, "the rewrap", lambda keys: keys["term"] > 1 and keys.get("rows_done", 100) >= 100)
     leader.kill()
     admin_output(watcher, "operator", "snapshot", "save", tmp_path / "meanwhile", "--local")
 
-    dead = cluster.number(leader)
+    dead = own_cluster.number(leader)
     wait_for_key_status(
         watcher,
         "the next leader to finish the rewrap",
         lambda keys: "rows_done" not in keys and keys["waiting_for"] == [dead],
     )
     assert f"It waits for node {dead}." in conclave("cluster", "status", "--data-dir", watcher.data).stdout
-    cluster.join([watcher.peer_address])
+    own_cluster.join([watcher.peer_address])
     leader.start(same_port=True)
     wait_until_rotated(watcher, 2)
     load.goes_on()
     load.end()
 
     # After a restart, the logs contain their old entries again. A node that joins now has no key for those entries.
-    for node in cluster.nodes:
+    for node in own_cluster.nodes:
         node.kill()
-    for node in cluster.nodes:
+    for node in own_cluster.nodes:
         node.start(same_port=True)
-    cluster.wait_until_healthy()
-    late = cluster.join()
+    own_cluster.wait_until_healthy()
+    late = own_cluster.join()
     assert (
-        len({tuple(Keys(node.data).names) for node in cluster.nodes}) == 1 and "domain/1" not in Keys(late.data).names
+        len({tuple(Keys(node.data).names) for node in own_cluster.nodes}) == 1
+        and "domain/1" not in Keys(late.data).names
     )
     for _ in range(64):
         assert (
@@ -182,20 +175,20 @@ def test_key_rotation_survives_a_leader_crash_and_joins_during_the_rewrap(cluste
     assert count_values(late, "many/") == 2_000
 
     # The snapshot taken during the rotation has both sets of keys, and the rotation resumes after a restore.
-    cluster.end()
+    own_cluster.end()
     restored = Node(tmp_path / "restored", options=["--seal-key-file", str(watcher.data / "seal.key")])
     restored.secret_access_key = watcher.secret_access_key
-    cluster.nodes = [restored]
+    own_cluster.nodes = [restored]
     admin_output(restored, "operator", "snapshot", "restore", tmp_path / "meanwhile", *restored.options)
     wait_until_rotated(restored.start(), 2)
     assert count_values(restored, "many/") == 2_000
 
 
 @LONG
-def test_lost_node_blocks_the_rotation_until_a_survivor_recovers(cluster, tmp_path):
-    leader, (survivor, lost) = cluster.leader_and_others()
+def test_lost_node_blocks_the_rotation_until_a_survivor_recovers(own_cluster, tmp_path):
+    leader, (survivor, lost) = own_cluster.leader_and_others()
     value = new_value()
-    number = cluster.number(lost)
+    number = own_cluster.number(lost)
     leader.client().create_secret(Name="kept", SecretString=value)
     lost.kill()
     # Simulates a command that reads the keyring just before the rotation, and contacts the node just after it begins.
@@ -211,12 +204,12 @@ def test_lost_node_blocks_the_rotation_until_a_survivor_recovers(cluster, tmp_pa
     )
     assert "try again" in refusal(conclave("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", early))
     assert metrics(survivor)["conclave_keys_rotating"] == 1
-    cluster.end()
+    own_cluster.end()
     admin_output(survivor, "cluster", "recover", "--accept-data-loss")
-    cluster.nodes = [survivor.start(same_port=True)]
+    own_cluster.nodes = [survivor.start(same_port=True)]
     wait_until_rotated(survivor, 2)
     assert metrics(survivor)["conclave_keys_rotating"] == 0
-    assert read(cluster.join().client(), "kept") == value
+    assert read(own_cluster.join().client(), "kept") == value
 
 
 @LONG
@@ -292,8 +285,8 @@ def test_no_remaining_key_decrypts_a_secret_whose_kms_key_was_deleted(make_node)
 
 
 @LONG
-def test_keys_stay_out_of_files_and_core_dumps_and_old_keys_are_wiped(cluster, tmp_path):
-    first = cluster.nodes[0]
+def test_keys_stay_out_of_files_and_core_dumps_and_old_keys_are_wiped(own_cluster, tmp_path):
+    first = own_cluster.nodes[0]
     _, material, _ = create_with_own_key(first, "own")
     first.client().create_secret(Name="default", SecretString="a")
     # A node receives the first keys when it joins, and later keys over a peer link.
@@ -301,13 +294,13 @@ def test_keys_stay_out_of_files_and_core_dumps_and_old_keys_are_wiped(cluster, t
     for _ in range(2):
         rotate(first)
         generations.append(Keys(first.data))
-        assert {read(node.client(), name) for node in cluster.nodes for name in ("own", "default")} == {"a"}
+        assert {read(node.client(), name) for node in own_cluster.nodes for name in ("own", "default")} == {"a"}
     *old, new = generations
     assert new.recover_key(material)
     admin_output(first, "operator", "snapshot", "save", tmp_path / "snapshot")
     files = list(contents(tmp_path))
     assert not [name for keys in generations for name in keys.found_in(iter(files))]
-    for node in cluster.nodes:
+    for node in own_cluster.nodes:
         try:
             in_use = new.found_in(memory(node.pid))
         except PermissionError:

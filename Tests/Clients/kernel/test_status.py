@@ -30,6 +30,7 @@ from support.node import Node
 from support.operator import conclave
 from support.parameters import User, statement
 from support.relay import relay
+from support.running import running_cluster
 from support.seals import operator, stdout_of, wait_until
 from support.terminal import run_in_terminal
 from support.waiting import wait_for
@@ -48,11 +49,10 @@ def has_slow_tests(request):
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory, has_slow_tests):
     """Uses shortened grace periods, unless the slow tests run too."""
-    made = Cluster(tmp_path_factory.mktemp("cluster"), options=WATCHED if has_slow_tests else WATCHED + SHORT)
-    try:
-        yield made.start()
-    finally:
-        made.end()
+    with running_cluster(
+        tmp_path_factory.mktemp("cluster"), options=WATCHED if has_slow_tests else WATCHED + SHORT
+    ) as made:
+        yield made
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -22,6 +22,7 @@ from support.marks import LONG
 from support.node import ACCOUNT, REPOSITORY, Node, executable
 from support.operator import conclave
 from support.parameters import User, get, parameter_policy, put, statement
+from support.running import running_node
 from support.waiting import wait_for
 from test_awscli import AWS
 
@@ -45,10 +46,8 @@ def deployment(tmp_path_factory):
 
     The cluster's account has more expired secrets than `status` lists, and `pay/cert` comes last.
     """
-    node = Node(tmp_path_factory.mktemp("advice"), options=["--short-schedules", "true"])
-    try:
-        node.init()
-        tenant = new_account_root(node.start())
+    with running_node(tmp_path_factory.mktemp("advice"), options=["--short-schedules", "true"]) as node:
+        tenant = new_account_root(node)
         assert conclave("cluster", "account", "set", ACCOUNT, "--data-dir", node.data).returncode == 0
         ssm = node.client(service="ssm")
         for index, name in enumerate([*(f"other/{number}" for number in range(25)), "pay/cert"]):
@@ -81,8 +80,6 @@ def deployment(tmp_path_factory):
 
         local = wait_for(complete_findings, findings.SECONDS, "the findings", every=0.3)
         yield SimpleNamespace(node=node, tenant=tenant, account=tenant.arn.split(":")[4], local=local)
-    finally:
-        node.end()
 
 
 def remote_status(node: Node, **variables: str) -> tuple[int, list[dict]]:

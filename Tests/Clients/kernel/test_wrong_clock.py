@@ -28,6 +28,7 @@ from support.metrics import metrics
 from support.node import START_SECONDS, Node, executable, new_name, new_value, with_options
 from support.operator import conclave, refusal
 from support.release import previous_executable
+from support.running import running_cluster
 from support.seals import open_node, operator, wait_until
 from support.waiting import wait_for
 from test_ops import is_healthy
@@ -52,23 +53,19 @@ def skewed_clock(node: Node, days: int) -> Iterator[None]:
 
 
 @contextmanager
-def running_cluster(directory, count: int) -> Iterator[Cluster]:
-    cluster = Cluster(directory, options=audit.AUDITED)
-    try:
-        cluster.start(count)
+def cluster_with_fake_clocks(directory, count: int) -> Iterator[Cluster]:
+    with running_cluster(directory, count, options=audit.AUDITED) as cluster:
         for node in cluster.nodes:
             node.kill()
         for node in cluster.nodes:
             start_with_fake_clock(node)
         cluster.wait_until_healthy()
         yield cluster
-    finally:
-        cluster.end()
 
 
 @pytest.fixture(scope="module")
 def shared_cluster(tmp_path_factory):
-    with running_cluster(tmp_path_factory.mktemp("cluster"), 3) as made:
+    with cluster_with_fake_clocks(tmp_path_factory.mktemp("cluster"), 3) as made:
         yield made
 
 
@@ -265,7 +262,7 @@ def test_node_opened_with_its_clock_ahead_still_obeys_a_later_close(cluster):
 
 @LONG
 def test_two_nodes_with_different_clocks_serve_reads_and_report_the_dispute(tmp_path):
-    with running_cluster(tmp_path, 2) as pair:
+    with cluster_with_fake_clocks(tmp_path, 2) as pair:
         right, wrong = pair.nodes
         name = new_name()
         right.client().create_secret(Name=name, SecretString=new_value())

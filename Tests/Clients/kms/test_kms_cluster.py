@@ -8,7 +8,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.cluster import Cluster
 from support.identities import client_with_credentials
 from support.keys import SHORT, allow_statement, delete_now, key_policy, make_key, outcome, user
 from support.marks import LONG
@@ -18,16 +17,8 @@ from support.wire import Closed
 
 pytestmark = pytest.mark.about("kms")
 
+CLUSTER_OPTIONS = SHORT
 READERS = 64
-
-
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
-    new_cluster = Cluster(tmp_path_factory.mktemp("keys"), options=SHORT)
-    try:
-        yield new_cluster.start()
-    finally:
-        new_cluster.end()
 
 
 def read_once(sm, name, value, key):

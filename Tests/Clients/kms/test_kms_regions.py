@@ -17,18 +17,11 @@ from support.marks import LONG
 from support.node import ACCOUNT, START_SECONDS
 from support.programs import conda
 from support.regions import AWAY, HOME, Regions
-from support.standby import standby  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("kms", "replicas"), LONG]
 PAGE = "docs/use/kms.md"
 PLAINTEXT = "password: hunter2\n"
-
-
-@pytest.fixture
-def regions(standby: Regions) -> Regions:  # noqa: F811
-    standby.region_command(standby.home, "standby", "add", AWAY)
-    return standby
 
 
 @pytest.fixture

@@ -29,6 +29,7 @@ from support.operator import conclave
 from support.operator import refusal as sentence
 from support.refusals import refusal
 from support.release import FIXTURES, unpack
+from support.running import running_node
 from support.snapshots import drill, restore_secret, schedule
 from support.waiting import wait_for
 
@@ -39,15 +40,11 @@ DEFAULT = "DefaultEncryptionKey"
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
-    node = Node(
+    with running_node(
         tmp_path_factory.mktemp("keys"),
         options=(*AUDITED, *SHORT, "--snapshot-directory", str(tmp_path_factory.mktemp("snapshots"))),
-    )
-    try:
-        node.init()
-        yield node.start()
-    finally:
-        node.end()
+    ) as node:
+        yield node
 
 
 @pytest.fixture

@@ -1,8 +1,5 @@
 """Signing and HMAC keys in backups, key rotations, salvage and standby regions."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -18,7 +15,7 @@ from support.node import Node
 from support.operator import conclave
 from support.regions import AWAY
 from support.signing_keys import MAC, SIGN, signing_key
-from support.standby import standby, wait_for_value  # noqa: F401
+from support.standby import wait_for_value
 from support.standby_access import create_key, error_code
 from support.waiting import wait_for
 

@@ -11,7 +11,6 @@ import shutil
 import subprocess
 import urllib.error
 import urllib.request
-from collections.abc import Iterator
 from pathlib import Path
 
 import boto3
@@ -119,18 +118,6 @@ class Container:
             aws_access_key_id=key["access_key_id"],
             aws_secret_access_key=key["secret_access_key"],
         )
-
-
-@pytest.fixture
-def containers() -> Iterator[list]:
-    """A list for the test's containers. Running ones are stopped when the test ends."""
-    created: list = []
-    yield created
-    running = [container.process for container in created if container.process is not None]
-    for process in running:
-        process.terminate()
-    for process in running:
-        process.wait(60)
 
 
 def assert_cluster_works(containers: list, key: dict, tmp_path: Path, losses: int = 1) -> None:

@@ -11,7 +11,7 @@ from itertools import groupby
 import pytest
 
 from support.admin import admin_output
-from support.agent import READ_SECRET, start  # noqa: F401
+from support.agent import READ_SECRET
 from support.app_tokens import Token, create_token, with_token
 from support.certificates import Authority
 from support.example import example_application
@@ -24,7 +24,6 @@ from support.node import Node, executable, new_name
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY
 from support.runner import running_runner
-from support.standby import standby  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("launcher", "agent", "explain", "login")
@@ -79,13 +78,13 @@ def test_render_and_the_agent_write_files(token, secret, value, tmp_path):
     assert (tmp_path / "value").read_text() == value
 
 
-def test_the_agent_gives_an_sdk_a_session_and_the_cas(node, secret, value, start):  # noqa: F811
+def test_the_agent_gives_an_sdk_a_session_and_the_cas(node, secret, value, start_agent):
     name = new_name("app")
     token = create_token(node, user=name)
     trust = document("sts:AssumeRole", Principal={"AWS": f"arn:aws:iam::{node.account}:user/{name}"})
     role = node.client(service="iam").create_role(RoleName=name, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
     access(node, "grant", "--role", name, "--read", secret["Name"])
-    agent = start({"CONCLAVE_APP_TOKEN": token}, "--role-arn", role)
+    agent = start_agent({"CONCLAVE_APP_TOKEN": token}, "--role-arn", role)
     assert agent.run(sys.executable, "-c", READ_SECRET, secret["Name"]) == f"container-role {value}"
     assert Token.parse(token).secret not in agent.log.read_text()
 
@@ -203,7 +202,7 @@ def test_a_new_ca_is_announced_before_it_stops_a_token(own_node):
 
 
 @LONG
-def test_a_first_standby_is_announced_before_a_failover_stops_a_token(standby, value):  # noqa: F811
+def test_a_first_standby_is_announced_before_a_failover_stops_a_token(standby, value):
     home, away = standby.nodes
     home.client().create_secret(Name="prod/db", SecretString=value)
     old = create_token(home, "--read", "prod/*")

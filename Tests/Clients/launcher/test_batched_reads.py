@@ -1,8 +1,5 @@
 """`run`, `render` and the agent read in batches where they may, with the results and errors of single reads."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 from collections import Counter
@@ -12,7 +9,7 @@ import pytest
 from support.admin import admin_json
 from support.audit import AUDITED, assert_not_stored, records
 from support.denials import signed_call
-from support.exposure import known, provider, server  # noqa: F401
+from support.exposure import known
 from support.functions import policy
 from support.grants import OnRequest, access
 from support.keys import make_key, user
@@ -74,8 +71,8 @@ class Application:
 
 
 @pytest.mark.parametrize("count", [4, *long_cases(100, 101, 102)])
-def test_a_folder_takes_one_read_for_each_hundred_secrets(server, count):
-    app = Application(server, count)
+def test_a_folder_takes_one_read_for_each_hundred_secrets(runner_server, count):
+    app = Application(runner_server, count)
     app.assert_reads("folder")
     rest = {101: ["SearchSecrets", GET], 102: ["SearchSecrets", BATCH]}.get(count, [])
     assert app.calls() == Counter(["SearchSecrets", BATCH, *rest])
@@ -83,21 +80,21 @@ def test_a_folder_takes_one_read_for_each_hundred_secrets(server, count):
 
 @pytest.mark.parametrize("way", ["render", *long_cases("env", "agent")])
 @pytest.mark.parametrize("kind", ["secret", "parameter"])
-def test_named_values_are_batched_after_the_first(server, tmp_path, kind, way):
-    app = Application(server, 13, kind)
+def test_named_values_are_batched_after_the_first(runner_server, tmp_path, kind, way):
+    app = Application(runner_server, 13, kind)
     app.assert_reads(way, tmp_path)
     assert app.calls() == ({GET: 1, BATCH: 1} if kind == "secret" else {"GetParameter": 1, "GetParameters": 2})
 
 
 @LONG
 @pytest.mark.parametrize("cause", ["deny", "last release"])
-def test_single_reads_leave_no_refusal(server, tmp_path, request, cause):
+def test_single_reads_leave_no_refusal(runner_server, tmp_path, request, cause):
     if cause == "last release":
-        server = Node(tmp_path / "old", binary=previous_executable("--0.11"), options=AUDITED)
-        request.addfinalizer(server.end)
-        server.init()
-        server.start()
-    secrets, parameters = Application(server), Application(server, kind="parameter")
+        runner_server = Node(tmp_path / "old", binary=previous_executable("--0.11"), options=AUDITED)
+        request.addfinalizer(runner_server.end)
+        runner_server.init()
+        runner_server.start()
+    secrets, parameters = Application(runner_server), Application(runner_server, kind="parameter")
     for app in (secrets, parameters):
         if cause == "deny":
             app.add_policy(DENY_BATCHES)
@@ -107,8 +104,8 @@ def test_single_reads_leave_no_refusal(server, tmp_path, request, cause):
 
 
 @LONG
-def test_a_batch_meets_a_condition_on_the_stage(server):
-    app = Application(server)
+def test_a_batch_meets_a_condition_on_the_stage(runner_server):
+    app = Application(runner_server)
     condition = {"StringNotEquals": {"secretsmanager:VersionStage": "AWSCURRENT"}}
     app.add_policy({"Effect": "Deny", "Action": f"secretsmanager:{GET}", "Resource": "*", "Condition": condition})
     app.assert_reads("folder")
@@ -116,16 +113,16 @@ def test_a_batch_meets_a_condition_on_the_stage(server):
 
 
 @LONG
-def test_values_beyond_the_size_of_a_batch_are_read_singly(server, tmp_path):
-    app = Application(server, 16, padding="x" * 60_000)
+def test_values_beyond_the_size_of_a_batch_are_read_singly(runner_server, tmp_path):
+    app = Application(runner_server, 16, padding="x" * 60_000)
     app.assert_reads("render", tmp_path)
     assert app.calls() == {GET: 2, BATCH: 1}
 
 
 @LONG
 @pytest.mark.parametrize("fault", ["denied", "missing", "deleted", "key", "denied parameter", "missing parameter"])
-def test_an_error_and_its_record_are_those_of_a_single_read(server, fault):
-    app = Application(server, kind="parameter" if "parameter" in fault else "secret")
+def test_an_error_and_its_record_are_those_of_a_single_read(runner_server, fault):
+    app = Application(runner_server, kind="parameter" if "parameter" in fault else "secret")
     name = app.folder.removeprefix("ssm:") + "V002"
     if "denied" in fault:
         resources = [f"arn:aws:secretsmanager:*:*:secret:{name}-*", f"arn:aws:ssm:*:*:parameter{name}"]
@@ -137,45 +134,50 @@ def test_an_error_and_its_record_are_those_of_a_single_read(server, fault):
     elif fault == "deleted":
         app.root.delete_secret(SecretId=name)
     else:
-        key = make_key(server)
+        key = make_key(runner_server)
         app.root.update_secret(SecretId=name, KmsKeyId=key, SecretString=new_value())
-        server.client(service="kms").disable_key(KeyId=key)
-    batched = startup_error(server, *app.env_options, **app.key)
+        runner_server.client(service="kms").disable_key(KeyId=key)
+    batched = startup_error(runner_server, *app.env_options, **app.key)
     calls = app.calls()
     (failure,) = [call for call in calls.elements() if " " in call]
     assert calls[BATCH] + calls["GetParameters"] == 1
     app.add_policy(DENY_BATCHES)
-    assert startup_error(server, *app.env_options, **app.key).split("Request ID")[0] == batched.split("Request ID")[0]
+    assert (
+        startup_error(runner_server, *app.env_options, **app.key).split("Request ID")[0]
+        == batched.split("Request ID")[0]
+    )
     assert app.calls()[failure] == 2
 
 
 @pytest.mark.parametrize("kind", ["secret", *long_cases("parameter")])
-def test_a_batch_records_no_name_that_it_omits(server, kind):
-    app = Application(server, kind=kind)
+def test_a_batch_records_no_name_that_it_omits(runner_server, kind):
+    app = Application(runner_server, kind=kind)
     pasted = new_name("pasted")
-    startup_error(server, *app.env_options, f"--env=A={app.folder}absent", f"--env=B={app.folder}{pasted}", **app.key)
+    startup_error(
+        runner_server, *app.env_options, f"--env=A={app.folder}absent", f"--env=B={app.folder}{pasted}", **app.key
+    )
     assert app.calls().keys() & {BATCH, "GetParameters"}
-    assert_not_stored(server, pasted)
+    assert_not_stored(runner_server, pasted)
 
 
-def test_search_usage_and_offboarding_see_each_read(server, provider):
-    scene = OnRequest(server, provider)
+def test_search_usage_and_offboarding_see_each_read(runner_server, provider):
+    scene = OnRequest(runner_server, provider)
     request = scene.approved(scene.pattern)
-    program_variables(server, "--prefix", f"{scene.folder}/", **scene.person.environment)
-    (record,) = records(server, "--action", GET, "--secret", scene.db)
+    program_variables(runner_server, "--prefix", f"{scene.folder}/", **scene.person.environment)
+    (record,) = records(runner_server, "--action", GET, "--secret", scene.db)
     assert (record["eventName"], record["additionalEventData"]["accessRequest"]) == (BATCH, request)
-    usage = admin_json(server, "secret", "usage", scene.pattern)[0]["secrets"]
+    usage = admin_json(runner_server, "secret", "usage", scene.pattern)[0]["secrets"]
     assert [reading["reads"] for secret in usage for reading in secret["readings"]] == [1, 1]
-    assert known(server, scene.person.email) == {"db": "current", "api": "current"}
+    assert known(runner_server, scene.person.email) == {"db": "current", "api": "current"}
 
 
 @LONG
-def test_optional_ids_are_validated_and_reveal_no_name(server):
-    app = Application(server)
+def test_optional_ids_are_validated_and_reveal_no_name(runner_server):
+    app = Application(runner_server)
 
     def call(ids, **members):
         members = {"OptionalSecretIds": ids, **members}
-        return signed_call(server, app.user.credentials, "secretsmanager", BATCH, members).json
+        return signed_call(runner_server, app.user.credentials, "secretsmanager", BATCH, members).json
 
     assert call([store(app.root, "foreign"), "absent", "in valid", "arn:", ""]) == {"SecretValues": [None] * 5}
     for ids in ([], ["a"] * 101):

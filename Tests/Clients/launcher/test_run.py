@@ -1,8 +1,5 @@
 """`conclave run`: which variables a program gets, and when it is not started."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -21,10 +18,7 @@ from support.launched import program_variables, run, startup_error, store
 from support.marks import LONG
 from support.node import REPOSITORY, Node, new_name, new_value
 from support.operator import conclave
-from support.run_options import (
-    BOTH_MODES,
-    env_option,  # noqa: F401
-)
+from support.run_options import BOTH_MODES
 
 pytestmark = pytest.mark.about("launcher")
 

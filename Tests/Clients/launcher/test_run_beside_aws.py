@@ -17,7 +17,6 @@ import pytest
 from botocore.exceptions import ClientError
 
 from support.app_tokens import create_token
-from support.audit import AUDITED
 from support.ci_jobs import CLAIMS, JobIssuer
 from support.example import example_application
 from support.grants import access
@@ -25,7 +24,7 @@ from support.laptop import Laptop
 from support.manual import Terminal
 from support.marks import LONG
 from support.metrics import refused_requests
-from support.node import Node, new_name
+from support.node import new_name
 from support.operator import conclave
 from support.s3 import ROLE, Moto, S3Proxy
 from support.sign_in import Browser, ScriptedProvider, enable
@@ -65,13 +64,8 @@ SETTINGS = {
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory):
-    node = Node(tmp_path_factory.mktemp("node"), options=AUDITED)
-    try:
-        node.init()
-        yield node.start()
-    finally:
-        node.end()
+def node(audited_node):
+    return audited_node
 
 
 @pytest.fixture(scope="module")

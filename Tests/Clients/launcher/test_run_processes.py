@@ -1,8 +1,5 @@
 """`conclave run`: the exit status, signals and terminal of the program, also as process 1."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import fcntl
@@ -20,10 +17,7 @@ import pytest
 from support.launched import IDLE, SERVER, children, run, run_script, state
 from support.marks import LONG
 from support.node import START_SECONDS, STOP_SECONDS, Node, executable
-from support.run_options import (
-    BOTH_MODES,
-    env_option,  # noqa: F401
-)
+from support.run_options import BOTH_MODES
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("launcher")

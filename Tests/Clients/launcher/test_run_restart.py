@@ -8,7 +8,6 @@ import json
 import os
 import signal
 import time
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -250,23 +249,14 @@ def test_program_keeps_running_during_a_cluster_outage(own_node: Node, name: str
         assert app.lines == ["start 1", "stop 1", "start 2"]
 
 
-@pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[Cluster]:
-    made = Cluster(tmp_path)
-    try:
-        yield made.start()
-    finally:
-        made.end()
-
-
 @pytest.mark.timeout(400)
 @LONG
-def test_no_login_fails_through_ten_rotations_while_a_node_is_killed(cluster: Cluster, tmp_path: Path) -> None:
+def test_no_login_fails_through_ten_rotations_while_a_node_is_killed(own_cluster: Cluster, tmp_path: Path) -> None:
     """The program logs in repeatedly and never retries. The killed node is the leader, and is the node that `conclave
     run` watches.
     """
-    leader, others = cluster.leader_and_others()
-    sm = cluster.client()
+    leader, others = own_cluster.leader_and_others()
+    sm = own_cluster.client()
     with (
         running_database(PostgreSQL) as database,
         running_runner([*others, leader], tmp_path, "--trust-file", database.authority.file),

@@ -20,6 +20,7 @@ from support.marks import LONG
 from support.node import Node, new_name, new_value
 from support.operator import conclave, refusal
 from support.programs import conda
+from support.running import running_node
 from support.sign_in import Browser, ScriptedProvider, enable
 from support.waiting import wait_for
 
@@ -30,20 +31,11 @@ LOGIN_HINT = "run 'conclave login --profile conclave'"
 
 
 @pytest.fixture(scope="module")
-def provider(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScriptedProvider]:
-    with ScriptedProvider(tmp_path_factory.mktemp("provider")) as made:
-        yield made
-
-
-@pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory, provider: ScriptedProvider) -> Iterator[Node]:
     """A node with sign-in enabled. The group `staff` has two roles: `admin` may do everything, and `reader` may read
     the person's own folder.
     """
-    made = Node(tmp_path_factory.mktemp("login"))
-    try:
-        made.init()
-        made.start()
+    with running_node(tmp_path_factory.mktemp("login")) as made:
         enable(made, provider)
         for role in ("admin", "reader"):
             run_as_admin(made, "sign-in", "grant", "--group", "staff", "--role", role)
@@ -52,8 +44,6 @@ def server(tmp_path_factory: pytest.TempPathFactory, provider: ScriptedProvider)
         )
         run_as_admin(made, "access", "grant", "--role", "reader", "--read", "home/${aws:SourceIdentity}/*")
         yield made
-    finally:
-        made.end()
 
 
 def run_as_admin(node: Node, *arguments: object) -> None:

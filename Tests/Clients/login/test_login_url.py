@@ -19,6 +19,7 @@ from support.laptop import Laptop, sign_in_url
 from support.marks import LONG
 from support.node import Node, executable
 from support.operator import conclave, refusal
+from support.running import running_node
 from support.sign_in import Browser, ScriptedProvider, enable
 from support.sign_in_providers import json_reply
 from support.transcripts import checks_transcripts, steps
@@ -49,16 +50,11 @@ def provider(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScriptedProvi
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory, provider: ScriptedProvider) -> Iterator[Node]:
-    made = Node(tmp_path_factory.mktemp("login"), region="eu-north-1")
-    try:
-        made.init()
-        made.start()
+    with running_node(tmp_path_factory.mktemp("login"), region="eu-north-1") as made:
         enable(made, provider)
         output(conclave("access", "grant", "--team", "shop", "--read", "dev/*", **made.client_environment()))
         made.client().create_secret(Name="dev/shop", SecretString='{"GREETING": "hello"}')
         yield made
-    finally:
-        made.end()
 
 
 @pytest.fixture

@@ -1,7 +1,5 @@
 """The guides to access on request and to personal logins work as printed."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import re
@@ -12,7 +10,6 @@ from pathlib import Path
 import pytest
 
 from support.example import example_application
-from support.exposure import provider  # noqa: F401
 from support.grants import Person, node_with_sign_in
 from support.manual import Terminal
 from support.marks import LONG

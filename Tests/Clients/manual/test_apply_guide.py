@@ -1,8 +1,5 @@
 """The guide to `conclave apply` works as printed, from the first export to a pipeline."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import re
@@ -11,7 +8,6 @@ import subprocess
 import pytest
 import yaml
 
-from support.ci_fixtures import issuer  # noqa: F401
 from support.ci_jobs import github_claims
 from support.grants import access
 from support.manual import Terminal, blocks
@@ -19,7 +15,6 @@ from support.marks import LONG
 from support.node import ACCOUNT, REPOSITORY
 from support.programs import conda
 from support.sign_in import enable
-from support.sign_in_roles import provider  # noqa: F401
 from support.transcripts import check, checks_transcripts, steps
 
 pytestmark = [pytest.mark.about("apply"), LONG]
@@ -30,7 +25,7 @@ PULL_REQUEST = {"event_name": "pull_request", "ref": "refs/pull/7/merge"}
 
 
 @checks_transcripts("docs/use/apply.md")
-def test_pull_request_shows_the_plan_and_only_a_merge_applies_it(own_node, provider, issuer, tmp_path):
+def test_pull_request_shows_the_plan_and_only_a_merge_applies_it(own_node, provider, job_issuer, tmp_path):
     node = own_node
     enable(node, provider)
     node.client(service="iam").create_user(UserName="shop")
@@ -50,7 +45,7 @@ def test_pull_request_shows_the_plan_and_only_a_merge_applies_it(own_node, provi
     check(administrator, apply)
     # Registered keys stand in for `provider allow`, which would make the node call the real issuer.
     arn = f"arn:aws:iam::{ACCOUNT}:oidc-provider/{GITHUB}"
-    access(node, "provider-keys", arn, issuer.key_set, "--data-dir", node.data)
+    access(node, "provider-keys", arn, job_issuer.key_set, "--data-dir", node.data)
     check(administrator, plan_again)
 
     administrator.run(blocks(GUIDE, "Create two roles")[0])
@@ -60,7 +55,7 @@ def test_pull_request_shows_the_plan_and_only_a_merge_applies_it(own_node, provi
 
     def run_job(name, file=proposed, **claims):
         claims = github_claims("acme/access", **{"iss": f"https://{GITHUB}", "repository_id": "91"} | claims)
-        runner, script = issuer.prepare(yaml.dump({"jobs": {"deploy": jobs[name]}}), claims, node, tmp_path)
+        runner, script = job_issuer.prepare(yaml.dump({"jobs": {"deploy": jobs[name]}}), claims, node, tmp_path)
         (runner.directory / "access.yaml").write_text(file)
         return runner.attempt(f"exec 2>&1\n{script}")
 

@@ -1,8 +1,5 @@
 """The transcripts of the guides in docs/use show what their commands print."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -20,7 +17,6 @@ from support.marks import LONG
 from support.node import ACCOUNT, Node, new_value
 from support.runner import running_runner
 from support.sign_in import enable
-from support.sign_in_roles import provider  # noqa: F401
 from support.transcripts import Step, check, checks_transcripts, steps
 from support.waiting import wait_for
 

@@ -25,7 +25,6 @@ from support.notifications import SECONDS, Receiver, notify, running_receiver
 from support.operator import conclave, refusal
 from support.release import previous_executable
 from support.sign_in import enable
-from support.sign_in_roles import provider  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("notifications")
@@ -164,7 +163,7 @@ def test_storm_becomes_one_chat_message_without_mentions(own_node, receiver, tmp
 
 
 @LONG
-def test_requests_are_announced_with_a_link_and_then_their_decisions(own_node, receiver, provider, tmp_path):  # noqa: F811
+def test_requests_are_announced_with_a_link_and_then_their_decisions(own_node, receiver, provider, tmp_path):
     enable(own_node, provider)
     scene = OnRequest(own_node, provider)
     scene.approved()

@@ -16,20 +16,13 @@ from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("notifications"), LONG, pytest.mark.timeout(400)]
 
-
-@pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[Cluster]:
-    made = Cluster(tmp_path, options=SHORT)
-    try:
-        yield made.start()
-    finally:
-        made.end()
+CLUSTER_OPTIONS = SHORT
 
 
 @pytest.fixture
-def receiver(cluster: Cluster, tmp_path: Path) -> Iterator[Receiver]:
+def receiver(own_cluster: Cluster, tmp_path: Path) -> Iterator[Receiver]:
     with running_receiver(tmp_path / "receiver") as running:
-        running.add_to(cluster.nodes[0])
+        running.add_to(own_cluster.nodes[0])
         yield running
 
 
@@ -37,10 +30,10 @@ def subjects(receiver: Receiver, kind: str, code: str) -> list[str]:
     return [event["finding"]["subject"] for event in receiver.events(kind, code)]
 
 
-def test_next_leader_repeats_only_the_unconfirmed_message_under_its_id(cluster, receiver):
+def test_next_leader_repeats_only_the_unconfirmed_message_under_its_id(own_cluster, receiver):
     def create_expired(name: str) -> str:
         tags = [{"Key": "conclave:expires", "Value": "2020-01-01"}]
-        return cluster.client().create_secret(Name=name, SecretString="x", Tags=tags)["ARN"]
+        return own_cluster.client().create_secret(Name=name, SecretString="x", Tags=tags)["ARN"]
 
     first = create_expired("first")
     receiver.wait_for_event("finding.began", "secret-expired")
@@ -49,7 +42,7 @@ def test_next_leader_repeats_only_the_unconfirmed_message_under_its_id(cluster, 
     (unconfirmed,) = wait_for(
         lambda: [post for post in receiver.posts if second.encode() in post.body], SECONDS, "the second message"
     )
-    cluster.leader().kill()
+    own_cluster.leader().kill()
     receiver.answering.set()
 
     receiver.wait_for_event("finding.began", "node-unreachable")
@@ -58,16 +51,16 @@ def test_next_leader_repeats_only_the_unconfirmed_message_under_its_id(cluster, 
     assert subjects(receiver, "finding.began", "secret-expired") == [first, second]
 
 
-def test_finding_of_one_follower_is_announced_and_does_not_end_with_the_node(cluster, receiver):
-    follower = cluster.leader_and_others()[1][0]
-    number = cluster.number(follower)
+def test_finding_of_one_follower_is_announced_and_does_not_end_with_the_node(own_cluster, receiver):
+    follower = own_cluster.leader_and_others()[1][0]
+    number = own_cluster.number(follower)
     (follower.data / "seal.key").rename(follower.directory / "moved.key")
     assert receiver.wait_for_event("finding.began", "seal-failing")["finding"]["subject"].endswith(f"node {number}")
 
     follower.kill()
     receiver.wait_for_event("finding.began", "node-unreachable")
     # Another finding begins and ends, which takes longer than announcing an end.
-    sm = cluster.leader().client()
+    sm = own_cluster.leader().client()
     sm.create_secret(Name="old", SecretString="x", Tags=[{"Key": "conclave:expires", "Value": "2020-01-01"}])
     receiver.wait_for_event("finding.began", "secret-expired")
     sm.delete_secret(SecretId="old")
@@ -79,10 +72,10 @@ def test_finding_of_one_follower_is_announced_and_does_not_end_with_the_node(clu
     receiver.wait_for_event("finding.ended", "seal-failing")
 
 
-def test_one_survivor_announces_a_lost_majority_and_its_end_after_a_restart(cluster, receiver):
-    cluster.join()
-    cluster.wait_until_healthy()
-    first, second, *lost = cluster.nodes
+def test_one_survivor_announces_a_lost_majority_and_its_end_after_a_restart(own_cluster, receiver):
+    own_cluster.join()
+    own_cluster.wait_until_healthy()
+    first, second, *lost = own_cluster.nodes
     for node in lost:
         node.kill()
     subject = "cluster, as node 1 sees it"

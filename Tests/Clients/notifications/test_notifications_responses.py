@@ -12,7 +12,6 @@ from support.marks import LONG
 from support.notifications import SECONDS, response, running_receiver
 from support.operator import conclave, refusal
 from support.sign_in import enable
-from support.sign_in_roles import provider  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("notifications"), LONG]
@@ -88,7 +87,7 @@ def test_error_in_the_body_of_a_chat_service_is_a_failure(own_node, receiver):
     assert send_test(own_node, receiver, "slack", response(200, b'{"success":true}')).returncode == 0
 
 
-def test_refused_request_is_redacted_and_blocks_no_other(own_node, receiver, provider):  # noqa: F811
+def test_refused_request_is_redacted_and_blocks_no_other(own_node, receiver, provider):
     enable(own_node, provider)
     scene = OnRequest(own_node, provider)
     refused = scene.person.request(scene.api, Reason="undo DROP TABLE")

@@ -1,8 +1,5 @@
 """A grant to write parameters never widens who reads an existing name."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import hashlib
@@ -13,7 +10,7 @@ from botocore.exceptions import ClientError
 
 from support.explain import explain
 from support.functions import policy
-from support.grants import DENIED, Person, access, node_with_sign_in, put_grant
+from support.grants import DENIED, Person, access, put_grant
 from support.identities import client_with_credentials
 from support.keys import outcome, user
 from support.manual import Terminal, blocks
@@ -21,8 +18,6 @@ from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.operator import conclave
 from support.regions import AWAY
-from support.sign_in_roles import provider  # noqa: F401
-from support.standby import standby  # noqa: F401
 from support.standby_access import create_key, create_user
 from support.waiting import wait_for
 
@@ -44,9 +39,8 @@ LEGACY_DOCUMENT = (
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("node"), provider) as made:
-        yield made
+def node(sign_in_node):
+    return sign_in_node
 
 
 def new_writer(node, provider, kind):

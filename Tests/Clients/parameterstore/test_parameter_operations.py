@@ -41,6 +41,7 @@ from support.parameters import (
     tags,
 )
 from support.release import LEVEL, previous_executable
+from support.running import running_node
 from support.waiting import wait_for
 from support.watch import Watcher
 
@@ -67,12 +68,10 @@ def sink(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory, sink):
-    node = Node(tmp_path_factory.mktemp("parameters"), options=[*AUDITED, *sink.options], log_level="info")
-    try:
-        node.init()
-        yield node.start()
-    finally:
-        node.end()
+    with running_node(
+        tmp_path_factory.mktemp("parameters"), options=[*AUDITED, *sink.options], log_level="info"
+    ) as node:
+        yield node
 
 
 @pytest.fixture(scope="module")

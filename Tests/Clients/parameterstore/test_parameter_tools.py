@@ -1,8 +1,5 @@
 """Parameters in `conclave run`, templates, the agent, `conclave secret get` and `conclave secret watch`."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -19,7 +16,6 @@ from support.operator import conclave, refusal
 from support.parameters import RawSSM, User, arn, new_level, new_path, put, statement
 from support.transcripts import check, checks_transcripts, steps
 from support.waiting import wait_for
-from support.watch import watch  # noqa: F401
 
 pytestmark = pytest.mark.about("parameterstore", "launcher", "agent", "everyday")
 

@@ -3,9 +3,6 @@
 After each call that succeeds, an administrator stores a new value, and every reader tries to read it.
 """
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -23,7 +20,6 @@ from support.identities import client_with_credentials
 from support.keys import outcome, user
 from support.marks import IS_LONG, LONG
 from support.node import new_name, new_value
-from support.sign_in_roles import provider  # noqa: F401
 
 pytestmark = pytest.mark.about("parameterstore", "secretsmanager", "explain")
 

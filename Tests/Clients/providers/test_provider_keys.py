@@ -29,6 +29,7 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("providers", "iam")
 
+CLUSTER_OPTIONS = (*WATCHED, "--short-schedules", "true")
 DISCOVERY = "/.well-known/openid-configuration"
 KEYS = "/keys"
 AUDIENCE = "conclave"
@@ -134,15 +135,6 @@ class Federation:
     def assume_on_all_nodes(self, token: str) -> set:
         with ThreadPoolExecutor(3) as pool:
             return set(pool.map(lambda node: self.assume(token, node), range(3)))
-
-
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    made = Cluster(tmp_path_factory.mktemp("provider-keys"), options=(*WATCHED, "--short-schedules", "true"))
-    try:
-        yield made.start()
-    finally:
-        made.end()
 
 
 @pytest.fixture

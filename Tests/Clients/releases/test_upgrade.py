@@ -17,6 +17,7 @@ from support.marks import IS_LONG, LONG
 from support.node import START_SECONDS, Node, executable
 from support.operator import conclave
 from support.release import LEVEL, RELEASED_LEVEL, VERSION, previous_executable, state_hashes_match, status
+from support.running import running_cluster
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel")
@@ -41,11 +42,8 @@ def old_executable(request: pytest.FixtureRequest) -> str:
 @pytest.fixture
 def cluster(tmp_path: Path, old_executable: str) -> Iterator[Cluster]:
     """A cluster whose nodes all run the older release."""
-    made = Cluster(tmp_path, binary=old_executable, options=findings.WATCHED)
-    try:
-        yield made.start()
-    finally:
-        made.end()
+    with running_cluster(tmp_path, binary=old_executable, options=findings.WATCHED) as made:
+        yield made
 
 
 def change_release(cluster: Cluster, node: Node, binary: str, load: Load) -> None:

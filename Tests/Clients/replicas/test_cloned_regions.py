@@ -17,12 +17,7 @@ from support.resume import (
 )
 from support.reverted_regions import REVERTED
 from support.standby import secret_value, wait_for_value
-from support.succession import (
-    Scene,
-    put,
-    refusal,
-    scene,  # noqa: F401
-)
+from support.succession import Scene, put, refusal
 
 pytestmark = pytest.mark.about("replicas")
 
@@ -39,7 +34,7 @@ pytestmark = pytest.mark.about("replicas")
         (HOME, "both", False, "--last"),
     ],
 )
-def test_clone_neither_displaces_nor_silences_its_original(scene: Scene, region, dialer, is_older, release) -> None:  # noqa: F811
+def test_clone_neither_displaces_nor_silences_its_original(scene: Scene, region, dialer, is_older, release) -> None:
     if release:
         scene.away.binary = previous_executable(release)
     scene.start(dialer)
@@ -67,7 +62,7 @@ def test_clone_neither_displaces_nor_silences_its_original(scene: Scene, region,
 
 
 @LONG
-def test_clone_with_memory_yields_to_its_original(scene: Scene) -> None:  # noqa: F811
+def test_clone_with_memory_yields_to_its_original(scene: Scene) -> None:
     def start_with_standby(primary: Node) -> None:
         load_image(away, image)
         away.start(same_port=True)
@@ -93,7 +88,7 @@ def test_clone_with_memory_yields_to_its_original(scene: Scene) -> None:  # noqa
 
 @LONG
 @pytest.mark.parametrize("does_clone_run", [True, False])
-def test_original_takes_its_region_back_from_a_clone_that_started_in_its_absence(scene: Scene, does_clone_run) -> None:  # noqa: F811
+def test_original_takes_its_region_back_from_a_clone_that_started_in_its_absence(scene: Scene, does_clone_run) -> None:
     scene.start()
     scene.home.kill()
     clone = scene.add_node(HOME)

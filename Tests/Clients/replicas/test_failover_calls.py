@@ -1,8 +1,5 @@
 """A standby and its primary answer each other's calls, and that gives nobody more (regions.md R31 to R33)."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -20,16 +17,11 @@ from support.keys import new_account_root
 from support.marks import LONG
 from support.node import ACCOUNT, executable, new_token
 from support.operator import conclave
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions, share_accounts
 from support.release import previous_executable
+from support.running import running_regions
 from support.sign_in import enable
-from support.sign_in_roles import provider  # noqa: F401
-from support.standby import (
-    share_accounts,
-    signing_for,
-    standby,  # noqa: F401
-    wait_for_value,
-)
+from support.standby import signing_for, wait_for_value
 from support.standby_access import create_key, create_user, error_code, policy
 from support.switch_over import switch_over
 from support.waiting import wait_for
@@ -110,8 +102,7 @@ def delete(node, name):
 
 @pytest.fixture(scope="module", params=["standby", pytest.param("promoted", marks=LONG)])
 def pair(request, tmp_path_factory):
-    regions = Regions(tmp_path_factory.mktemp("regions"), options=("--audit", "true"))
-    try:
+    with running_regions(tmp_path_factory.mktemp("regions"), options=("--audit", "true")) as regions:
         share_accounts(regions)
         regions.moved = populate(regions)
         regions.admin = create_user(regions, "admin", EVERYTHING)
@@ -122,10 +113,6 @@ def pair(request, tmp_path_factory):
         if regions.is_promoted:
             promote(regions)
         yield regions
-    finally:
-        for node in regions.nodes:
-            node.kill()
-        regions.end()
 
 
 def test_answers_have_the_signed_region_and_mark_replicas(pair):

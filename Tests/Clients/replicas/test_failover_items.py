@@ -1,8 +1,5 @@
 """After the loss of a primary, calls for it reach only the items that the regions share (regions.md R32)."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import pytest
@@ -13,10 +10,7 @@ from support.launched import IDLE, run_script
 from support.marks import LONG
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME
-from support.standby import (
-    signing_for,
-    standby,  # noqa: F401
-)
+from support.standby import signing_for
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")

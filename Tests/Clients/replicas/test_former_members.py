@@ -1,8 +1,5 @@
 """Nodes that `conclave cluster recover` gave up return, and may have the only copy of acknowledged writes."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -24,12 +21,7 @@ from support.outdated_data import client_command, copy_secret, health, wait_for_
 from support.release import previous_executable
 from support.snapshots import schedule, wait_until_shipped
 from support.standby import secret_value, wait_for_value
-from support.succession import (
-    Scene,
-    put,
-    refusal,
-    scene,  # noqa: F401
-)
+from support.succession import Scene, put, refusal
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("kernel", "recovery", "replicas"), pytest.mark.timeout(300)]

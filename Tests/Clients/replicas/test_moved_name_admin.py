@@ -1,7 +1,5 @@
 """What an administrator can do through the moved name, with the primary's region still in the settings."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import json
@@ -25,7 +23,8 @@ from support.node import ACCOUNT, Node
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions, share_accounts
 from support.runner import running_runner
-from support.standby import signing_for, standby  # noqa: F401
+from support.running import running_regions
+from support.standby import signing_for
 from support.standby_access import create_user, policy
 from support.standby_rotation import resume
 from support.stopped_rotation import url_of
@@ -47,8 +46,7 @@ def only_in(region: str, effect: str = "Allow") -> dict:
 
 @pytest.fixture(scope="module", params=["name moved", "promoted"])
 def pair(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Regions]:
-    regions = Regions(tmp_path_factory.mktemp("regions"), options=("--audit", "true"))
-    try:
+    with running_regions(tmp_path_factory.mktemp("regions"), options=("--audit", "true")) as regions:
         share_accounts(regions)
         regions.moved = populate(regions)
         regions.users = {
@@ -63,10 +61,6 @@ def pair(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
         if regions.is_promoted:
             promote(regions)
         yield regions
-    finally:
-        for node in regions.nodes:
-            node.kill()
-        regions.end()
 
 
 def run_as(node: Node, user: dict, *arguments: object) -> subprocess.CompletedProcess:

@@ -18,14 +18,8 @@ from support.findings import WATCHED, findings_with_code, wait_for_finding, wait
 from support.marks import LONG
 from support.node import Node, new_name, with_options
 from support.outdated_data import assert_unavailable, client_command, copy_secret, health, wait_for_health
-from support.regions import AWAY, HOME, THIRD, Regions
-from support.standby import (
-    secret_value,
-    share_accounts,
-    stale_client,
-    standby,  # noqa: F401
-    wait_for_value,
-)
+from support.regions import AWAY, HOME, THIRD, Regions, share_accounts
+from support.standby import secret_value, stale_client, wait_for_value
 from support.waiting import wait_for
 from support.watch import Watcher
 
@@ -86,7 +80,7 @@ def watch(node: Node, **members: list[str]) -> int:
 
 
 @pytest.mark.parametrize("is_home", [True, pytest.param(False, marks=LONG)])
-def test_returning_region_refuses_what_it_lost_until_it_rejoins(standby: Regions, is_home: bool) -> None:  # noqa: F811
+def test_returning_region_refuses_what_it_lost_until_it_rejoins(standby: Regions, is_home: bool) -> None:
     old, new = standby.nodes if is_home else reversed(standby.nodes)
     reader, stranger = new_user(standby.home, "secretsmanager:*", "ssm:*"), new_user(standby.home, "kms:ListKeys")
     add_rule(standby, old, new)
@@ -153,7 +147,7 @@ def assert_refuses_lost_names(node: Node, **credentials: str) -> None:
 
 
 @LONG
-def test_returning_region_is_reported_and_its_writes_can_be_rescued(standby: Regions) -> None:  # noqa: F811
+def test_returning_region_is_reported_and_its_writes_can_be_rescued(standby: Regions) -> None:
     old, new = standby.nodes
     add_rule(standby, old, new)
     standby.cut()
@@ -187,7 +181,7 @@ def test_returning_region_is_reported_and_its_writes_can_be_rescued(standby: Reg
 
 
 @LONG
-def test_rejoined_region_waits_for_the_new_values(standby: Regions) -> None:  # noqa: F811
+def test_rejoined_region_waits_for_the_new_values(standby: Regions) -> None:
     old, new = standby.nodes
     add_rule(standby, old, new)
     take_over(standby, old, new)
@@ -221,7 +215,7 @@ def test_region_keeps_serving_its_rule_for_another_standby(tmp_path: Path) -> No
 
 
 @LONG
-def test_switch_overs_a_practice_copy_and_one_promoted_secret_fail_no_health_check(standby: Regions) -> None:  # noqa: F811
+def test_switch_overs_a_practice_copy_and_one_promoted_secret_fail_no_health_check(standby: Regions) -> None:
     home, away = standby.nodes
     add_rule(standby, home, away)
     home.client().create_secret(Name="prod/single", SecretString="1")
@@ -249,7 +243,7 @@ def test_switch_overs_a_practice_copy_and_one_promoted_secret_fail_no_health_che
 
 
 @LONG
-def test_superseded_cluster_sends_its_clients_on_and_is_reported(standby: Regions) -> None:  # noqa: F811
+def test_superseded_cluster_sends_its_clients_on_and_is_reported(standby: Regions) -> None:
     original = standby.home
     revoked = new_user(original, "secretsmanager:*", "ssm:*")
     add_rule(standby, original, standby.away)

@@ -1,8 +1,5 @@
 """After a primary has removed its standby and paired with it again, each finding's advice loses nothing (R26)."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import re
@@ -16,8 +13,8 @@ from support.marks import LONG
 from support.operator import conclave
 from support.region_advice import run_aws_advice
 from support.regions import ARRIVES_SECONDS, AWAY, HOME
-from support.stand_in import region, scene  # noqa: F401
-from support.standby import standby, wait_for_value  # noqa: F401
+from support.stand_in import region
+from support.standby import wait_for_value
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")
@@ -49,12 +46,12 @@ def wait_until_green(regions):
 
 @LONG
 @pytest.mark.parametrize("is_promoted", [False, True])
-def test_the_replicas_follow_their_primary_again(scene, is_promoted):
-    regions, primary, other = scene.regions, scene.home, scene.away
+def test_the_replicas_follow_their_primary_again(shop_scene, is_promoted):
+    regions, primary, other = shop_scene.regions, shop_scene.home, shop_scene.away
     if is_promoted:
         promote(regions)
-        wait_for(lambda: findings_with_code(scene.home, "region-rejoin-needed"), ARRIVES_SECONDS, "the takeover")
-        regions.region_command(scene.home, "rejoin", AWAY, "--accept-data-loss")
+        wait_for(lambda: findings_with_code(shop_scene.home, "region-rejoin-needed"), ARRIVES_SECONDS, "the takeover")
+        regions.region_command(shop_scene.home, "rejoin", AWAY, "--accept-data-loss")
         primary, other = other, primary
     for name in ("app/deleted", "app/late"):
         create(primary, name)
@@ -93,7 +90,7 @@ def test_the_replicas_follow_their_primary_again(scene, is_promoted):
         other.client().stop_replication_to_replica(SecretId=name)
         other.client().delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
     wait_until_green(regions)
-    scene.create("app/new", primary)
+    shop_scene.create("app/new", primary)
     wait_for_value(other, "app/new", "1")
     assert other.client().describe_secret(SecretId="app/db")["PrimaryRegion"] == primary.region
     assert regions.region_json(other, "accounts", "show")["home"] == primary.region
@@ -115,14 +112,16 @@ def test_a_requested_replica_is_requested_again(standby):
 
 
 @LONG
-def test_the_primary_advises_its_rule_if_both_regions_have_removed_the_pairing(scene):
-    regions = scene.regions
-    regions.region_command(scene.home, "remove", AWAY)
-    regions.region_command(scene.away, "remove", HOME)
-    scene.home.client().put_secret_value(SecretId="app/db", SecretString="2")
-    regions.pair(scene.home, scene.away)
+def test_the_primary_advises_its_rule_if_both_regions_have_removed_the_pairing(shop_scene):
+    regions = shop_scene.regions
+    regions.region_command(shop_scene.home, "remove", AWAY)
+    regions.region_command(shop_scene.away, "remove", HOME)
+    shop_scene.home.client().put_secret_value(SecretId="app/db", SecretString="2")
+    regions.pair(shop_scene.home, shop_scene.away)
 
-    for finding in wait_for_orphans(scene.home, 2, "region-replica-orphaned"):
-        assert run_commands(finding, scene.home) == [f"region accounts share {AWAY}", f"region standby add {AWAY}"]
-    wait_for_value(scene.away, "app/db", "2")
-    wait_for(lambda: not findings_with_code(scene.home, "region-replica-orphaned"), ARRIVES_SECONDS, "its end", every=1)
+    for finding in wait_for_orphans(shop_scene.home, 2, "region-replica-orphaned"):
+        assert run_commands(finding, shop_scene.home) == [f"region accounts share {AWAY}", f"region standby add {AWAY}"]
+    wait_for_value(shop_scene.away, "app/db", "2")
+    wait_for(
+        lambda: not findings_with_code(shop_scene.home, "region-replica-orphaned"), ARRIVES_SECONDS, "its end", every=1
+    )

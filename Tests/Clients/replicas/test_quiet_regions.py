@@ -7,14 +7,14 @@ import pytest
 from support.audit import wait_until_anchored
 from support.marks import LONG
 from support.regions import AWAY
-from support.standby import standby, wait_for_value  # noqa: F401
+from support.standby import wait_for_value
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit", "replicas")
 
 
 @LONG
-def test_anchors_force_no_commit_in_a_primary_or_its_standby(standby):  # noqa: F811
+def test_anchors_force_no_commit_in_a_primary_or_its_standby(standby):
     standby.region_command(standby.home, "standby", "add", AWAY, "--prefix", "prod/")
     standby.home.client().create_secret(Name="prod/a", SecretString="1")
     wait_for_value(standby.away, "prod/a", "1")

@@ -22,7 +22,7 @@ from support.node import Node
 from support.operator import conclave
 from support.region_advice import run_aws_advice
 from support.regions import ARRIVES_SECONDS, AWAY, Regions
-from support.standby import secret_value, standby, wait_for_value  # noqa: F401
+from support.standby import secret_value, wait_for_value
 from support.switch_over import save_snapshot, switch_over
 from support.waiting import wait_for
 
@@ -30,7 +30,7 @@ pytestmark = pytest.mark.about("replicas")
 
 
 @pytest.fixture
-def regions(standby: Regions) -> Regions:  # noqa: F811
+def regions(standby: Regions) -> Regions:
     standby.region_command(standby.home, "standby", "add", AWAY, "--prefix", "app")
     standby.home.client().create_secret(Name="app/db", SecretString="old")
     put_parameter(standby.home, "old")

@@ -14,29 +14,20 @@ from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.node import ACCESS_KEY_ID, ACCOUNT, Node, new_name
 from support.operator import conclave
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions
-from support.standby import secret_value, share_accounts, stale_client, standby, wait_for_value  # noqa: F401
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions, share_accounts
+from support.running import running_regions
+from support.standby import secret_value, stale_client, wait_for_value
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("replicas"), LONG]
 
 
 @pytest.fixture
-def regions(standby: Regions) -> Regions:  # noqa: F811
-    return standby
-
-
-@pytest.fixture
 def three_regions(tmp_path: Path) -> Iterator[Regions]:
-    regions = Regions(tmp_path, (HOME, AWAY, THIRD))
-    try:
+    with running_regions(tmp_path, (HOME, AWAY, THIRD)) as regions:
         for node in regions.nodes[1:]:
             share_accounts(regions, node)
         yield regions
-    finally:
-        for node in regions.nodes:
-            node.kill()
-        regions.end()
 
 
 def operator(node: Node, *arguments: object) -> str:
@@ -110,8 +101,8 @@ def test_keys_that_a_former_home_revoked_stay_revoked_everywhere(three_regions: 
 
 
 @pytest.mark.parametrize("takes_newer", [True, False])
-def test_keys_revoked_after_a_snapshot_stay_revoked(regions: Regions, tmp_path: Path, takes_newer: bool) -> None:
-    home = regions.home
+def test_keys_revoked_after_a_snapshot_stay_revoked(standby: Regions, tmp_path: Path, takes_newer: bool) -> None:
+    home = standby.home
     keys = [new_user_key(home), new_user_key(home), new_root_key(home), new_root_key(home)]
     operator(home, "snapshot", "save", tmp_path / "snapshot")
     revoke(home, *keys[:3])
@@ -121,54 +112,54 @@ def test_keys_revoked_after_a_snapshot_stay_revoked(regions: Regions, tmp_path: 
         user = new_user_key(home)["UserName"]
         home.client(service="iam").put_user_policy(UserName=user, PolicyName="long", PolicyDocument=policy)
     newer = [new_user_key(home), new_root_key(home)]
-    wait_for_keys(regions, newer, working=True)
-    operator(regions.away, "account", "root-key", ACCOUNT, "--disable", keys[3]["AccessKeyId"])
-    own_key = new_root_key(regions.away)
-    regions.restore(home, tmp_path / "snapshot")
+    wait_for_keys(standby, newer, working=True)
+    operator(standby.away, "account", "root-key", ACCOUNT, "--disable", keys[3]["AccessKeyId"])
+    own_key = new_root_key(standby.away)
+    standby.restore(home, tmp_path / "snapshot")
 
     plan = operator(home, "resume", "--yes", *([] if takes_newer else ["--keep-restored"]))
     assert all(key["AccessKeyId"] in plan for key in keys + newer), plan
-    wait_for_keys(regions, [new_user_key(home)], working=True)
-    wait_for_keys(regions, keys, working=False)
-    wait_for_keys(regions, newer, working=takes_newer)
-    assert works(regions.away, own_key) and not works(home, own_key)
+    wait_for_keys(standby, [new_user_key(home)], working=True)
+    wait_for_keys(standby, keys, working=False)
+    wait_for_keys(standby, newer, working=takes_newer)
+    assert works(standby.away, own_key) and not works(home, own_key)
     assert len(home.client(service="iam").list_users()["Users"]) == (7 if takes_newer else 3)
 
 
 @pytest.mark.parametrize("options", [(), ("--keep-home-keys",)])
-def test_key_deleted_after_leaving_returns_only_on_request(regions: Regions, options: tuple[str, ...]) -> None:
-    home, away = regions.nodes
+def test_key_deleted_after_leaving_returns_only_on_request(standby: Regions, options: tuple[str, ...]) -> None:
+    home, away = standby.nodes
     key = new_user_key(home)
-    wait_for_keys(regions, [key], working=True)
-    regions.region_command(away, "accounts", "leave")
+    wait_for_keys(standby, [key], working=True)
+    standby.region_command(away, "accounts", "leave")
     away.client(service="iam").delete_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"])
-    regions.region_command(away, "accounts", "follow", HOME)
-    wait_for(lambda: "contested" in regions.region_command(away, "accounts", "show"), 30, "the account", every=0.5)
+    standby.region_command(away, "accounts", "follow", HOME)
+    wait_for(lambda: "contested" in standby.region_command(away, "accounts", "show"), 30, "the account", every=0.5)
     plan = conclave("region", "accounts", "replace", ACCOUNT, *options, "--data-dir", away.data)
     assert key["AccessKeyId"] in plan.stderr and works(home, key) and not works(away, key)
-    regions.region_command(away, "accounts", "replace", ACCOUNT, "--accept-data-loss", *options)
-    wait_for_keys(regions, [new_user_key(home)], working=True)
-    wait_for_keys(regions, [key], working=bool(options))
+    standby.region_command(away, "accounts", "replace", ACCOUNT, "--accept-data-loss", *options)
+    wait_for_keys(standby, [new_user_key(home)], working=True)
+    wait_for_keys(standby, [key], working=bool(options))
 
 
-def test_rejoin_names_policies_and_deletions_before_it_reverts_them(regions: Regions) -> None:
-    home, away = regions.nodes
+def test_rejoin_names_policies_and_deletions_before_it_reverts_them(standby: Regions) -> None:
+    home, away = standby.nodes
     secrets, ssm = home.client(), home.client(service="ssm")
-    regions.region_command(home, "standby", "add", AWAY, "--prefix", "ruled")
+    standby.region_command(home, "standby", "add", AWAY, "--prefix", "ruled")
     ssm.put_parameter(Name="ruled-parameter", Value="1", Type="String")
     for name in ("ruled-denied", "ruled-deleted", "ruled-busy"):
         secrets.create_secret(Name=name, SecretString="1")
-    regions.create_replicated("requested", "1")
-    regions.wait_until_delivered(home)
-    regions.cut()
+    standby.create_replicated("requested", "1")
+    standby.wait_until_delivered(home)
+    standby.cut()
     deny = document("secretsmanager:TagResource", Effect="Deny", Principal="*", Resource="*")
     secrets.put_resource_policy(SecretId="ruled-denied", ResourcePolicy=deny)
     secrets.remove_regions_from_replication(SecretId="requested", RemoveReplicaRegions=[AWAY])
     for name in ("ruled-deleted", "requested"):
         secrets.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
     ssm.delete_parameter(Name="ruled-parameter")
-    promote_and_heal(regions)
-    regions.wait_until_delivered(away)
+    promote_and_heal(standby)
+    standby.wait_until_delivered(away)
 
     def has_returned() -> list[bool]:
         found = [secret_value(home, name, is_stale=True) for name in ("ruled-deleted", "requested")]
@@ -176,40 +167,40 @@ def test_rejoin_names_policies_and_deletions_before_it_reverts_them(regions: Reg
         return [bool(item) for item in (*found, parameters)]
 
     assert not any(has_returned())
-    plan = regions.region_json(home, "rejoin", AWAY)
+    plan = standby.region_json(home, "rejoin", AWAY)
     expected = dict.fromkeys(("ruled-deleted", "requested", "ruled-parameter"), "deletion-reverted")
     for name, effect in {**expected, "ruled-denied": "access-may-widen"}.items():
         assert [row["effects"] for row in plan["differences"] if name in row["name"]] == [[effect]], plan
-    for node in regions.nodes:
+    for node in standby.nodes:
         check = conclave("region", "standby", "check", "--data-dir", node.data).stdout
         assert "is not ready" in check and "standby-accounts-not-shared" not in check, check
 
     # Ordinary writes in the new primary do not outdate the plan.
     away.client().put_secret_value(SecretId="ruled-busy", SecretString="2")
-    regions.region_command(home, "rejoin", AWAY, "--accept-data-loss", "--plan", plan["plan"])
+    standby.region_command(home, "rejoin", AWAY, "--accept-data-loss", "--plan", plan["plan"])
     wait_for(lambda: all(has_returned()), ARRIVES_SECONDS, "the deleted items to return")
     wait_for_value(home, "ruled-busy", "2")
 
 
-def test_rejoin_says_that_no_root_key_remains(regions: Regions) -> None:
-    regions.cut()
-    operator(regions.home, "account", "root-key", ACCOUNT, "--disable", ACCESS_KEY_ID)
-    promote_and_heal(regions)
-    assert "keep no root key" in conclave("region", "rejoin", AWAY, "--data-dir", regions.home.data).stdout
+def test_rejoin_says_that_no_root_key_remains(standby: Regions) -> None:
+    standby.cut()
+    operator(standby.home, "account", "root-key", ACCOUNT, "--disable", ACCESS_KEY_ID)
+    promote_and_heal(standby)
+    assert "keep no root key" in conclave("region", "rejoin", AWAY, "--data-dir", standby.home.data).stdout
 
 
-def test_accounts_without_a_home_are_a_finding_until_a_promotion(regions: Regions, tmp_path: Path) -> None:
-    home, away = regions.nodes
+def test_accounts_without_a_home_are_a_finding_until_a_promotion(standby: Regions, tmp_path: Path) -> None:
+    home, away = standby.nodes
     code = "region-accounts-without-home"
     operator(away, "snapshot", "save", tmp_path / "snapshot")
-    regions.create_replicated("moved", "1")
-    regions.region_command(home, "switch-over", "--to", AWAY)
+    standby.create_replicated("moved", "1")
+    standby.region_command(home, "switch-over", "--to", AWAY)
     key = new_user_key(away)
-    wait_for_keys(regions, [key], working=True)
-    regions.restore(away, tmp_path / "snapshot")
-    regions.region_command(away, "resume", HOME)
-    for node in regions.nodes:
+    wait_for_keys(standby, [key], working=True)
+    standby.restore(away, tmp_path / "snapshot")
+    standby.region_command(away, "resume", HOME)
+    for node in standby.nodes:
         assert f"promote --from {AWAY}" in wait_for_finding(node, code)["advice"]
-    regions.region_command(home, "promote", "--from", AWAY, "--accept-data-loss")
-    wait_for_keys(regions, [key], working=True)
-    wait_for(lambda: not any(findings_with_code(node, code) for node in regions.nodes), 20, "the findings to end")
+    standby.region_command(home, "promote", "--from", AWAY, "--accept-data-loss")
+    wait_for_keys(standby, [key], working=True)
+    wait_for(lambda: not any(findings_with_code(node, code) for node in standby.nodes), 20, "the findings to end")

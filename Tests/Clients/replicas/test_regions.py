@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
 from typing import Any
 
 import pytest
@@ -28,10 +27,8 @@ READ_ONLY = "Operation not permitted on a replica secret. Call must be made in p
 
 
 @pytest.fixture(scope="module")
-def regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Regions]:
-    made = Regions(tmp_path_factory.mktemp("regions"))
-    yield made
-    made.end()
+def regions(paired_regions: Regions) -> Regions:
+    return paired_regions
 
 
 @pytest.fixture

@@ -1,7 +1,5 @@
 """A person who is removed during a failover stays removed when the lost region returns."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 from contextlib import contextmanager
@@ -10,7 +8,7 @@ import pytest
 
 from support.admin import admin_json
 from support.databases import PostgreSQL
-from support.exposure import derived_session, enable_rotation, offboard, provider  # noqa: F401
+from support.exposure import derived_session, enable_rotation, offboard
 from support.failover_calls import promote
 from support.findings import findings_with_code
 from support.functions import command
@@ -22,9 +20,10 @@ from support.node import new_name
 from support.operator import conclave
 from support.outdated_data import wait_for_health
 from support.personal_logins import Session, add_person, create_function, is_refused, prepared_database, read_login
-from support.regions import AWAY, HOME, Regions, share_accounts
+from support.regions import AWAY, HOME, share_accounts
 from support.release import previous_executable
 from support.runner import running_runner
+from support.running import running_regions
 from support.sign_in import CONSOLE, Browser, Login, Refused, enable
 from support.standby import stale_client
 from support.standby_rotation import resume
@@ -40,18 +39,13 @@ ENDING = "All sign-in sessions and access requests of this region"
 
 @contextmanager
 def standby_with_people(directory, provider, **binaries):
-    regions = Regions(directory, options=SHORT, **binaries)
-    try:
+    with running_regions(directory, options=SHORT, **binaries) as regions:
         share_accounts(regions)
         for node in regions.nodes:
             enable(node, provider)
             admin_json(node, "audit", "enable")
         regions.region_command(regions.home, "standby", "add", AWAY, "--prefix", "folder")
         yield regions
-    finally:
-        for node in regions.nodes:
-            node.kill()
-        regions.end()
 
 
 def fail_over(regions):

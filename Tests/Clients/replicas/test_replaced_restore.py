@@ -1,8 +1,5 @@
 """Restoring a replaced item ends the rules of its primary's KMS key only with consent."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import pytest
@@ -10,7 +7,7 @@ import pytest
 from support.marks import LONG
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, Regions
-from support.standby import standby, wait_for_value  # noqa: F401
+from support.standby import wait_for_value
 from support.standby_access import create_key, policy, wait_for_decryption
 from support.waiting import wait_for
 

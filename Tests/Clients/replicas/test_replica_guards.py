@@ -6,7 +6,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +20,7 @@ from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave, refusal
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.release import previous_executable
+from support.running import running_regions
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")
@@ -34,22 +34,10 @@ def deny(action: str = "secretsmanager:*", **more: Any) -> dict:
     return {"Effect": "Deny", "Action": action, "Resource": "*", **more}
 
 
-@contextmanager
-def paired_regions(directory: Path, **options: Any) -> Iterator[Regions]:
-    made = Regions(directory, **options)
-    try:
-        yield made
-    finally:
-        # Kill the nodes, since a graceful stop would wait for the clients' open connections.
-        for node in made.nodes:
-            node.kill()
-        made.end()
-
-
 @pytest.fixture(scope="module")
 def regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Regions]:
     """Two paired regions that share their accounts."""
-    with paired_regions(tmp_path_factory.mktemp("guards")) as made:
+    with running_regions(tmp_path_factory.mktemp("guards")) as made:
         made.region_command(made.away, "accounts", "follow", HOME)
         made.region_command(made.home, "accounts", "share", AWAY)
         yield made
@@ -58,7 +46,7 @@ def regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Regions]:
 @pytest.fixture
 def separate_regions(tmp_path: Path) -> Iterator[Regions]:
     """Two paired regions, each with its own accounts."""
-    with paired_regions(tmp_path) as made:
+    with running_regions(tmp_path) as made:
         yield made
 
 
@@ -66,7 +54,7 @@ def separate_regions(tmp_path: Path) -> Iterator[Regions]:
 def mixed_releases(tmp_path: Path) -> Iterator[Regions]:
     """Two paired regions, of which the second runs release 0.8."""
     last = previous_executable("--0.8")
-    with paired_regions(tmp_path, away_binary=last) as made:
+    with running_regions(tmp_path, away_binary=last) as made:
         yield made
 
 
@@ -326,7 +314,7 @@ def test_a_revocation_reaches_a_replica_whose_value_is_stuck(regions, name, side
 
 @LONG
 def test_changes_of_accounts_count_as_lag_while_a_region_is_paused(tmp_path):
-    with paired_regions(tmp_path) as regions:
+    with running_regions(tmp_path) as regions:
         home = regions.home
         home.kill()
         home.options += ["--ops-listen", "127.0.0.1:0"]

@@ -40,12 +40,6 @@ DENY = policy({"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:Rot
 TAGS = [{"Key": "team", "Value": "shop"}]
 
 
-@pytest.fixture
-def regions(tmp_path: Path) -> Iterator[Regions]:
-    with standbys(tmp_path) as regions:
-        yield regions
-
-
 def delete(node: Node, name: str) -> None:
     node.client().delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
     node.client(service="ssm").delete_parameter(Name=name)

@@ -1,8 +1,5 @@
 """The resume of a reverted region counts what only its backup has."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import pytest
@@ -22,14 +19,7 @@ from support.resume import (
     wait_until_green,
     write,
 )
-from support.reverted_regions import (
-    REVERTED,
-    regions,  # noqa: F401
-    reverted,
-    start_backups,
-    wait_for_revert,
-    wait_until_shipped,
-)
+from support.reverted_regions import REVERTED, reverted, start_backups, wait_for_revert, wait_until_shipped
 from support.succession import refusal
 from support.waiting import wait_for
 
@@ -37,20 +27,20 @@ pytestmark = pytest.mark.about("replicas")
 
 
 @LONG
-def test_backup_that_is_newer_than_the_standby_needs_consent(regions: Regions) -> None:
-    home = regions.home
-    start_backups(regions, home)
-    regions.wait_until_delivered(home)
-    save_images({home: regions.directory / "image"})
+def test_backup_that_is_newer_than_the_standby_needs_consent(app_regions: Regions) -> None:
+    home = app_regions.home
+    start_backups(app_regions, home)
+    app_regions.wait_until_delivered(home)
+    save_images({home: app_regions.directory / "image"})
     write(home, "app", "delivered")
-    regions.wait_until_delivered(home)
+    app_regions.wait_until_delivered(home)
     # A cut link would deliver its last batch when it heals.
-    regions.away.kill()
+    app_regions.away.kill()
     write(home, "app", "only shipped")
     wait_until_shipped(home)
-    load_image(home, regions.directory / "image")
-    regions.start(regions.away)
-    wait_for_revert(regions)
+    load_image(home, app_regions.directory / "image")
+    app_regions.start(app_regions.away)
+    wait_for_revert(app_regions)
 
     assert "--accept-data-loss" in refusal(home, "operator", "resume", "--yes")
     assert item_names(resume(home, "--dry-run")["newer_backup"]["lost"]) == ["app"]
@@ -61,23 +51,23 @@ def test_backup_that_is_newer_than_the_standby_needs_consent(regions: Regions) -
 
 @LONG
 @pytest.mark.parametrize("later", [None, "narrowed", "removed"])
-def test_plan_lists_a_revocation_that_only_the_backup_has(regions: Regions, later: str | None) -> None:
+def test_plan_lists_a_revocation_that_only_the_backup_has(app_regions: Regions, later: str | None) -> None:
     def grant(action: str) -> None:
         iam.put_user_policy(UserName="app", PolicyName="own", PolicyDocument=document(action, Resource="*"))
         policy = document(action, Resource="*", Principal={"AWS": arn})
         secrets.put_resource_policy(SecretId="app", ResourcePolicy=policy)
         ssm.add_tags_to_resource(ResourceType="Parameter", ResourceId="app", Tags=[{"Key": "may", "Value": action}])
 
-    home = regions.home
-    start_backups(regions, home)
+    home = app_regions.home
+    start_backups(app_regions, home)
     secrets, iam, ssm = home.client(), home.client(service="iam"), home.client(service="ssm")
     arn = iam.create_user(UserName="app")["User"]["Arn"]
-    with reverted(regions, home):
+    with reverted(app_regions, home):
         grant("secretsmanager:GetSecretValue")
         if later == "narrowed":
             iam.create_user(UserName="delivered")
-        regions.wait_until_delivered(home)
-        regions.away.kill()
+        app_regions.wait_until_delivered(home)
+        app_regions.away.kill()
         if later == "narrowed":
             grant("secretsmanager:DescribeSecret")
         elif later == "removed":
@@ -85,8 +75,8 @@ def test_plan_lists_a_revocation_that_only_the_backup_has(regions: Regions, late
             secrets.delete_resource_policy(SecretId="app")
             ssm.remove_tags_from_resource(ResourceType="Parameter", ResourceId="app", TagKeys=["may"])
         wait_until_shipped(home)
-    wait_for_revert(regions)
-    regions.start(regions.away)
+    wait_for_revert(app_regions)
+    app_regions.start(app_regions.away)
 
     lost = resume(home, "--dry-run")["newer_backup"]["lost"]
     assert sorted(row["type"] for row in lost) == (["parameter", "secret", "user"] if later else [])
@@ -98,14 +88,14 @@ def test_plan_lists_a_revocation_that_only_the_backup_has(regions: Regions, late
 
 
 @LONG
-def test_backup_that_cannot_be_read_needs_consent(regions: Regions) -> None:
-    home, backups = regions.home, regions.directory / "backups"
-    start_backups(regions, home)
-    with reverted(regions, home):
+def test_backup_that_cannot_be_read_needs_consent(app_regions: Regions) -> None:
+    home, backups = app_regions.home, app_regions.directory / "backups"
+    start_backups(app_regions, home)
+    with reverted(app_regions, home):
         write(home, "app", "new")
         wait_until_shipped(home)
-    moved = backups.rename(regions.directory / "moved")
-    wait_for_revert(regions)
+    moved = backups.rename(app_regions.directory / "moved")
+    wait_for_revert(app_regions)
     done = run(home, "operator", "resume", "--yes")
     assert done.returncode == 1 and "has not been compared" in done.stdout
     moved.rename(backups)
@@ -114,53 +104,53 @@ def test_backup_that_cannot_be_read_needs_consent(regions: Regions) -> None:
 
 
 @LONG
-def test_reverted_standby_with_a_backup_goes_on_by_itself(regions: Regions) -> None:
-    start_backups(regions, regions.away)
-    with reverted(regions, regions.away):
-        write(regions.home, "app", "new")
-        user(regions.home)
-        regions.wait_until_delivered(regions.home)
-        wait_until_shipped(regions.away)
-    regions.start(regions.away)
-    wait_for_values(regions.away, "app", "new")
-    wait_until_shipped(regions.away)
-    wait_until_green(regions)
+def test_reverted_standby_with_a_backup_goes_on_by_itself(app_regions: Regions) -> None:
+    start_backups(app_regions, app_regions.away)
+    with reverted(app_regions, app_regions.away):
+        write(app_regions.home, "app", "new")
+        user(app_regions.home)
+        app_regions.wait_until_delivered(app_regions.home)
+        wait_until_shipped(app_regions.away)
+    app_regions.start(app_regions.away)
+    wait_for_values(app_regions.away, "app", "new")
+    wait_until_shipped(app_regions.away)
+    wait_until_green(app_regions)
 
 
 @LONG
-def test_unmounted_backup_needs_consent_and_is_compared_after_the_mount(regions: Regions) -> None:
-    home, backups = regions.home, regions.directory / "backups"
-    start_backups(regions, home)
-    with reverted(regions, home):
+def test_unmounted_backup_needs_consent_and_is_compared_after_the_mount(app_regions: Regions) -> None:
+    home, backups = app_regions.home, app_regions.directory / "backups"
+    start_backups(app_regions, home)
+    with reverted(app_regions, home):
         write(home, "app", "delivered")
-        regions.wait_until_delivered(home)
-        regions.away.kill()
+        app_regions.wait_until_delivered(home)
+        app_regions.away.kill()
         write(home, "app", "only shipped")
         wait_until_shipped(home)
-    volume = backups.rename(regions.directory / "volume")
+    volume = backups.rename(app_regions.directory / "volume")
     backups.mkdir()
-    regions.start(regions.away)
-    wait_for_revert(regions)
+    app_regions.start(app_regions.away)
+    wait_for_revert(app_regions)
     done = run(home, "operator", "resume", "--yes")
     assert done.returncode == 1 and "has not been compared" in done.stdout
 
-    backups.rename(regions.directory / "hidden")
+    backups.rename(app_regions.directory / "hidden")
     volume.rename(backups)
     report = wait_for(lambda: resume(home, "--dry-run").get("newer_backup"), 120, "the backup's evidence", every=1)
     assert item_names(report["lost"]) == ["app"]
 
 
 @LONG
-def test_foreign_files_in_the_backup_need_consent(regions: Regions) -> None:
-    home = regions.home
-    start_backups(regions, home)
-    with reverted(regions, home):
+def test_foreign_files_in_the_backup_need_consent(app_regions: Regions) -> None:
+    home = app_regions.home
+    start_backups(app_regions, home)
+    with reverted(app_regions, home):
         write(home, "app", "new")
         wait_until_shipped(home)
     # The lost files can no longer be authenticated, so they prove no revert.
-    for segment in (regions.directory / "backups").rglob("*-log-*"):
+    for segment in (app_regions.directory / "backups").rglob("*-log-*"):
         segment.write_bytes(bytes(segment.stat().st_size))
-    wait_for_revert(regions)
+    wait_for_revert(app_regions)
     series = wait_for_finding(home, "backup-foreign-writer")["text"].split("'")[1]
     done = run(home, "operator", "resume", "--yes")
     assert done.returncode == 1 and series in done.stdout

@@ -1,8 +1,5 @@
 """A region that starts from older disks recovers like a restored one."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -33,14 +30,7 @@ from support.resume import (
     wait_until_green,
     write,
 )
-from support.reverted_regions import (
-    REVERTED,
-    regions,  # noqa: F401
-    reverted,
-    start_backups,
-    wait_for_revert,
-    wait_until_shipped,
-)
+from support.reverted_regions import REVERTED, reverted, start_backups, wait_for_revert, wait_until_shipped
 from support.runner import running_runner
 from support.standby import secret_value, wait_for_value
 from support.succession import refusal
@@ -49,13 +39,13 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("replicas")
 
 
-def test_resume_takes_back_what_the_standby_has(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_resume_takes_back_what_the_standby_has(app_regions: Regions) -> None:
+    home, away = app_regions.home, app_regions.away
     reader = user(home, "secretsmanager:GetSecretValue")
-    with reverted(regions, home):
+    with reverted(app_regions, home):
         write(home, "app", "new")
         home.client(service="iam").delete_user_policy(UserName=reader.arn.split("/")[-1], PolicyName="work")
-    finding = wait_for_revert(regions)
+    finding = wait_for_revert(app_regions)
     assert finding["severity"] == "critical" and "operator resume" in finding["advice"]
     assert not findings_with_code(home, "cluster-is-copy")
 
@@ -73,60 +63,60 @@ def test_resume_takes_back_what_the_standby_has(regions: Regions) -> None:
 
 @LONG
 @pytest.mark.parametrize("has_backup", [False, True])
-def test_revert_is_announced_and_the_rotated_password_returns(regions: Regions, tmp_path: Path, has_backup) -> None:
+def test_revert_is_announced_and_the_rotated_password_returns(app_regions: Regions, tmp_path: Path, has_backup) -> None:
     def rotate() -> None:
         version = home.client().rotate_secret(SecretId="db", RotationLambdaARN=created.stdout.strip())["VersionId"]
         assert wait_for_event(home, "db", version, "succeeded", "stepFailed")["Kind"] == "succeeded"
 
-    home = regions.home
+    home = app_regions.home
     if has_backup:
-        start_backups(regions, home)
+        start_backups(app_regions, home)
     with running_database(PostgreSQL) as database, running_receiver(tmp_path / "receiver") as receiver:
         receiver.add_to(home)
         home.client().create_secret(Name="db", SecretString=json.dumps(database.new_user()))
         created = command(home, "function", "create", "f", "--kind", "postgresql-single-user", "--secret", "db")
         with running_runner(home, tmp_path / "runner", "--trust-file", database.authority.file):
             rotate()
-            with reverted(regions, home):
+            with reverted(app_regions, home):
                 rotate()
                 write(home, "app", "new")
                 if has_backup:
                     wait_until_shipped(home)
-            wait_for_revert(regions)
+            wait_for_revert(app_regions)
             receiver.wait_for_event("finding.began", REVERTED)
             assert not database.accepts(Login(json.loads(secret_value(home, "db"))))
 
             result = resume(home, "--yes", "--strict")
             assert ("newer_backup" in result) == has_backup
             assert result["rotation"]["login_problems"] == []
-            for node in regions.nodes:
+            for node in app_regions.nodes:
                 assert database.accepts(Login(json.loads(secret_value(node, "db"))))
             rotate()
             wait_for_no_finding(home, REVERTED)
 
 
 @LONG
-def test_what_both_sides_changed_needs_consent(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_what_both_sides_changed_needs_consent(app_regions: Regions) -> None:
+    home, away = app_regions.home, app_regions.away
     write(home, "both", "old")
     home.client(service="iam").create_user(UserName="leaver")
-    with reverted(regions, home):
+    with reverted(app_regions, home):
         write(home, "app", "new")
         write(home, "both", "there")
         home.client(service="iam").delete_user(UserName="leaver")
     # These writes precede the evidence, and even a restart.
-    regions.cut()
-    regions.start(home)
+    app_regions.cut()
+    app_regions.start(home)
     for _ in range(20):
         write(home, "both", "here")
     home.client(service="iam").create_user(UserName="joiner")
     home.kill()
-    regions.heal()
-    wait_for_revert(regions)
+    app_regions.heal()
+    wait_for_revert(app_regions)
 
-    regions.cut()
+    app_regions.cut()
     assert "--accept-data-loss" in refusal(home, "operator", "resume", "--yes")
-    regions.heal()
+    app_regions.heal()
     wait_for(lambda: resume(home, "--dry-run")["regions"][0]["state"] == "compared", 60, "the link")
     (plan,) = resume(home, "--dry-run")["regions"]
     assert item_names(plan["taken"]) == ["app"] and item_names(plan["lost"]) == ["both"]
@@ -141,13 +131,13 @@ def test_what_both_sides_changed_needs_consent(regions: Regions) -> None:
 
 
 @LONG
-def test_user_created_since_the_revert_is_no_lost_revocation(regions: Regions) -> None:
-    home = regions.home
+def test_user_created_since_the_revert_is_no_lost_revocation(app_regions: Regions) -> None:
+    home = app_regions.home
     home.client(service="iam").create_user(UserName="leaver")
-    with reverted(regions, home):
+    with reverted(app_regions, home):
         write(home, "app", "new")
         home.client(service="iam").delete_user(UserName="leaver")
-    wait_for_revert(regions)
+    wait_for_revert(app_regions)
     iam = home.client(service="iam")
     iam.create_user(UserName="joiner")
     iam.tag_user(UserName="leaver", Tags=[{"Key": "changed", "Value": "here"}])
@@ -159,29 +149,29 @@ def test_user_created_since_the_revert_is_no_lost_revocation(regions: Regions) -
 
 
 @LONG
-def test_revert_of_a_kms_key_alone_needs_consent(regions: Regions) -> None:
-    home = regions.home
+def test_revert_of_a_kms_key_alone_needs_consent(app_regions: Regions) -> None:
+    home = app_regions.home
     key = home.client(service="kms").create_key()["KeyMetadata"]["KeyId"]
-    with reverted(regions, home):
+    with reverted(app_regions, home):
         home.client(service="kms").disable_key(KeyId=key)
-        regions.region_command(home, "compare", AWAY)
-    wait_for_revert(regions)
+        app_regions.region_command(home, "compare", AWAY)
+    wait_for_revert(app_regions)
     done = run(home, "operator", "resume", "--yes")
     assert done.returncode == 1 and "KMS keys are not compared" in done.stdout
 
 
 @LONG
-def test_primary_that_lost_only_a_key_revocation_goes_on_and_repeats_it(regions: Regions) -> None:
-    home = regions.home
+def test_primary_that_lost_only_a_key_revocation_goes_on_and_repeats_it(app_regions: Regions) -> None:
+    home = app_regions.home
     reader = user(home, "secretsmanager:GetSecretValue")
-    with reverted(regions, home):
+    with reverted(app_regions, home):
         key = reader.credentials
         home.client(service="iam").delete_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"])
-    regions.start(home)
+    app_regions.start(home)
     write(home, "app", "new")
-    wait_for_values(regions.away, "app", "new")
+    wait_for_values(app_regions.away, "app", "new")
     wait_for(lambda: outcome(reader.sm.get_secret_value, SecretId="app") != "ok", ARRIVES_SECONDS, "the revocation")
-    wait_until_green(regions)
+    wait_until_green(app_regions)
 
 
 @LONG
@@ -210,49 +200,49 @@ def test_revert_to_before_an_upgrade_is_resumed_after_it(tmp_path: Path) -> None
 
 @LONG
 @pytest.mark.parametrize("evidence", ["region", "backup"])
-def test_deletion_that_is_overdue_in_the_image_waits_for_the_evidence(regions: Regions, evidence: str) -> None:
+def test_deletion_that_is_overdue_in_the_image_waits_for_the_evidence(app_regions: Regions, evidence: str) -> None:
     def put_parameter(policies: str) -> None:
         home.client(service="ssm").put_parameter(
             Name="kept", Value="x", Type="String", Tier="Advanced", Policies=policies, Overwrite=True
         )
 
-    home = regions.home
+    home = app_regions.home
     if evidence == "backup":
-        regions.region_command(home, "pause", AWAY)
-        start_backups(regions, home)
+        app_regions.region_command(home, "pause", AWAY)
+        start_backups(app_regions, home)
     due = datetime.now(UTC) + timedelta(seconds=10)
     put_parameter(expiration(due))
-    save_images({home: regions.directory / "image"})
+    save_images({home: app_regions.directory / "image"})
     put_parameter("[]")
     wait_for(lambda: datetime.now(UTC) > due, 20, "the expiry")
     if evidence == "backup":
         wait_until_shipped(home)
-    load_image(home, regions.directory / "image")
-    wait_for_revert(regions)
+    load_image(home, app_regions.directory / "image")
+    wait_for_revert(app_regions)
     assert home.client(service="ssm").get_parameter(Name="kept")
 
 
 @LONG
 @pytest.mark.parametrize("event", ["promotion", "succession"])
-def test_reverted_cluster_learns_that_it_was_replaced(regions: Regions, event: str) -> None:
-    home = regions.home
-    with reverted(regions, home):
+def test_reverted_cluster_learns_that_it_was_replaced(app_regions: Regions, event: str) -> None:
+    home = app_regions.home
+    with reverted(app_regions, home):
         write(home, "app", "new")
-        snapshot = OldSnapshot(home, regions.directory / "saved")
-    wait_for_revert(regions)
+        snapshot = OldSnapshot(home, app_regions.directory / "saved")
+    wait_for_revert(app_regions)
     home.kill()
     try:
         if event == "promotion":
-            regions.region_command(regions.away, "promote", "--from", HOME, "--accept-data-loss")
+            app_regions.region_command(app_regions.away, "promote", "--from", HOME, "--accept-data-loss")
         else:
             resume(snapshot.restore().start(), "--yes")
-        regions.start(home)
+        app_regions.start(home)
         read = home.client().get_secret_value
         wait_for(lambda: outcome(read, SecretId="app") != "ok", ARRIVES_SECONDS, "the refusal", every=0.5)
         if event == "promotion":
             resume(home, "--accept-data-loss")
             wait_for_finding(home, "region-rejoin-needed")
-            regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
+            app_regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
             wait_for(lambda: outcome(read, SecretId="app") == "ok", ARRIVES_SECONDS, "the rejoin", every=0.5)
             wait_for_value(home, "app", "new")
         else:
@@ -265,31 +255,31 @@ def test_reverted_cluster_learns_that_it_was_replaced(regions: Regions, event: s
 @pytest.mark.parametrize("has_rejoined", [False, True])
 @pytest.mark.parametrize("has_backup", [False, True])
 def test_reverted_cluster_learns_of_a_promotion_that_it_had_acknowledged(
-    regions: Regions, has_backup, has_rejoined
+    app_regions: Regions, has_backup, has_rejoined
 ) -> None:
     def rejoin() -> None:
-        regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
+        app_regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
         wait_for_health(home, 200)
 
-    home, away = regions.home, regions.away
+    home, away = app_regions.home, app_regions.away
     if has_backup:
-        start_backups(regions, home)
-    regions.wait_until_delivered(home)
-    save_images({home: regions.directory / "image"})
-    regions.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
+        start_backups(app_regions, home)
+    app_regions.wait_until_delivered(home)
+    save_images({home: app_regions.directory / "image"})
+    app_regions.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
     write(away, "app", "new")
-    regions.wait_until_delivered(away)
+    app_regions.wait_until_delivered(away)
     if has_rejoined:
         rejoin()
     if has_backup:
         wait_until_shipped(home)
     away.kill()
-    load_image(home, regions.directory / "image")
-    regions.start(home)
+    load_image(home, app_regions.directory / "image")
+    app_regions.start(home)
     if has_backup:
         wait_for_finding(home, REVERTED)
     wait_for_health(home, 200)
-    regions.start(away)
+    app_regions.start(away)
 
     wait_for_health(home, 503)
     calls = (
@@ -316,11 +306,11 @@ def test_reverted_cluster_learns_of_a_promotion_that_it_had_acknowledged(
 
 
 @LONG
-def test_pairing_again_after_a_one_sided_removal_is_no_revert(regions: Regions) -> None:
-    home, away = regions.nodes
-    regions.region_command(home, "compare", AWAY)
-    regions.region_command(home, "remove", AWAY)
+def test_pairing_again_after_a_one_sided_removal_is_no_revert(app_regions: Regions) -> None:
+    home, away = app_regions.nodes
+    app_regions.region_command(home, "compare", AWAY)
+    app_regions.region_command(home, "remove", AWAY)
     home.client().delete_secret(SecretId="app", ForceDeleteWithoutRecovery=True)
-    regions.pair(home, away)
-    regions.create_replicated("later", "1")
+    app_regions.pair(home, away)
+    app_regions.create_replicated("later", "1")
     assert not findings_with_code(home, REVERTED)

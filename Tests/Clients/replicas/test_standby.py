@@ -14,9 +14,9 @@ from support.marks import LONG
 from support.metrics import metrics
 from support.node import Node
 from support.operator import conclave
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions, share_accounts
 from support.release import previous_executable
-from support.standby import secret_value, share_accounts, standby, wait_for_value  # noqa: F401
+from support.standby import secret_value, wait_for_value
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")
@@ -36,7 +36,7 @@ def wait_for_deleted_date(node: Node, name: str, date: object) -> None:
     )
 
 
-def test_a_rule_replicates_present_and_future_secrets(standby: Regions) -> None:  # noqa: F811
+def test_a_rule_replicates_present_and_future_secrets(standby: Regions) -> None:
     home = standby.home.client()
     for name in ("prod/old", "prod/taken", "test/old"):
         home.create_secret(Name=name, SecretString="1")
@@ -60,7 +60,7 @@ def test_a_rule_replicates_present_and_future_secrets(standby: Regions) -> None:
 
 
 @LONG
-def test_a_requested_replica_returns_to_the_rule(standby: Regions) -> None:  # noqa: F811
+def test_a_requested_replica_returns_to_the_rule(standby: Regions) -> None:
     standby.region_command(standby.home, "standby", "add", AWAY)
     standby.create_replicated("db", "1")
     home = standby.home.client()
@@ -71,7 +71,7 @@ def test_a_requested_replica_returns_to_the_rule(standby: Regions) -> None:  # n
 
 
 @LONG
-def test_a_replica_waits_for_the_key_with_the_same_alias(standby: Regions) -> None:  # noqa: F811
+def test_a_replica_waits_for_the_key_with_the_same_alias(standby: Regions) -> None:
     standby.region_command(standby.home, "standby", "add", AWAY)
     key = create_key(standby.home.client(service="kms"))
     standby.home.client().create_secret(Name="db", SecretString="1", KmsKeyId=key)
@@ -82,7 +82,7 @@ def test_a_replica_waits_for_the_key_with_the_same_alias(standby: Regions) -> No
     assert standby.away.client().describe_secret(SecretId="db")["KmsKeyId"] == "alias/prod"
 
 
-def test_a_promotion_reverses_the_rule(standby: Regions) -> None:  # noqa: F811
+def test_a_promotion_reverses_the_rule(standby: Regions) -> None:
     standby.region_command(standby.home, "standby", "add", AWAY)
     standby.home.client().create_secret(Name="old", SecretString="1")
     wait_for_value(standby.away, "old", "1")
@@ -97,7 +97,7 @@ def test_a_promotion_reverses_the_rule(standby: Regions) -> None:  # noqa: F811
 
 
 @LONG
-def test_a_rule_needs_shared_accounts(standby: Regions) -> None:  # noqa: F811
+def test_a_rule_needs_shared_accounts(standby: Regions) -> None:
     standby.region_command(standby.home, "accounts", "leave")
     done = conclave("region", "standby", "add", AWAY, "--data-dir", standby.home.data)
     assert done.returncode != 0
@@ -105,7 +105,7 @@ def test_a_rule_needs_shared_accounts(standby: Regions) -> None:  # noqa: F811
 
 
 @LONG
-def test_a_new_rule_warns_until_the_standby_follows_the_accounts(standby: Regions) -> None:  # noqa: F811
+def test_a_new_rule_warns_until_the_standby_follows_the_accounts(standby: Regions) -> None:
     standby.region_command(standby.away, "accounts", "leave")
 
     def add_rule() -> str:
@@ -118,7 +118,7 @@ def test_a_new_rule_warns_until_the_standby_follows_the_accounts(standby: Region
 
 @LONG
 @pytest.mark.parametrize("is_key_disabled", [False, True])
-def test_a_scheduled_deletion_follows(standby: Regions, is_key_disabled: bool) -> None:  # noqa: F811
+def test_a_scheduled_deletion_follows(standby: Regions, is_key_disabled: bool) -> None:
     home = standby.home.client()
     away_key = create_key(standby.away.client(service="kms"))
     home.create_secret(Name="db", SecretString="1", KmsKeyId=create_key(standby.home.client(service="kms")))
@@ -134,7 +134,7 @@ def test_a_scheduled_deletion_follows(standby: Regions, is_key_disabled: bool) -
     wait_for_deleted_date(standby.away, "db", None)
 
 
-def test_a_forced_deletion_frees_the_name_and_stays_recoverable(standby: Regions) -> None:  # noqa: F811
+def test_a_forced_deletion_frees_the_name_and_stays_recoverable(standby: Regions) -> None:
     home = standby.home.client()
     standby.region_command(standby.home, "standby", "add", AWAY)
     for name in ("prod/db", "test/db"):
@@ -153,7 +153,7 @@ def test_a_forced_deletion_frees_the_name_and_stays_recoverable(standby: Regions
 
 
 @LONG
-def test_a_name_conflict_is_a_finding_until_it_is_resolved(standby: Regions) -> None:  # noqa: F811
+def test_a_name_conflict_is_a_finding_until_it_is_resolved(standby: Regions) -> None:
     home = standby.home.client()
     away = standby.away.client()
     standby.region_command(standby.home, "standby", "add", AWAY)
@@ -180,7 +180,7 @@ def test_a_name_conflict_is_a_finding_until_it_is_resolved(standby: Regions) -> 
 
 
 @LONG
-def test_a_replica_changes_its_key_with_its_kind(standby: Regions) -> None:  # noqa: F811
+def test_a_replica_changes_its_key_with_its_kind(standby: Regions) -> None:
     home = standby.home.client()
     away = standby.away.client()
     away_key = create_key(standby.away.client(service="kms"))
@@ -204,7 +204,7 @@ def test_a_replica_changes_its_key_with_its_kind(standby: Regions) -> None:  # n
 
 @LONG
 @pytest.mark.parametrize("side", ["home", "away"])
-def test_a_rule_survives_a_restore(standby: Regions, tmp_path: Path, side: str) -> None:  # noqa: F811
+def test_a_rule_survives_a_restore(standby: Regions, tmp_path: Path, side: str) -> None:
     node = getattr(standby, side)
     standby.region_command(standby.home, "standby", "add", AWAY)
     standby.home.client().create_secret(Name="old", SecretString="1")

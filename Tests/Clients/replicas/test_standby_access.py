@@ -15,8 +15,8 @@ from support.marks import LONG
 from support.node import Node
 from support.operator import conclave
 from support.region_advice import run_aws_advice
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions
-from support.standby import secret_value, share_accounts, standby, wait_for_value  # noqa: F401
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions, share_accounts
+from support.standby import secret_value, wait_for_value
 from support.standby_access import (
     ALLOW_ALL,
     call,
@@ -41,7 +41,7 @@ def key_policy(node: Node, via_region: str) -> str:
     )
 
 
-def test_a_deny_on_the_primary_holds_on_every_read_path(standby: Regions) -> None:  # noqa: F811
+def test_a_deny_on_the_primary_holds_on_every_read_path(standby: Regions) -> None:
     home = standby.home.client()
     away = standby.away
     deny = {"Effect": "Deny", "Action": "*", "Resource": f"arn:aws:secretsmanager:{HOME}:*:secret:denied-*"}
@@ -75,7 +75,7 @@ def test_a_deny_on_the_primary_holds_on_every_read_path(standby: Regions) -> Non
 
 
 @LONG
-def test_an_allow_must_hold_in_both_regions(standby: Regions) -> None:  # noqa: F811
+def test_an_allow_must_hold_in_both_regions(standby: Regions) -> None:
     standby.region_command(standby.home, "standby", "add", AWAY)
     standby.home.client().create_secret(Name="by-rule", SecretString="1")
     standby.create_replicated("requested", "1")
@@ -102,7 +102,7 @@ def test_an_allow_must_hold_in_both_regions(standby: Regions) -> None:  # noqa: 
 
 
 @LONG
-def test_values_are_withheld_until_the_standby_has_the_new_key(standby: Regions) -> None:  # noqa: F811
+def test_values_are_withheld_until_the_standby_has_the_new_key(standby: Regions) -> None:
     home = standby.home.client()
     standby.region_command(standby.home, "standby", "add", AWAY)
     home.create_secret(Name="db", SecretString="1")
@@ -131,7 +131,7 @@ def test_values_are_withheld_until_the_standby_has_the_new_key(standby: Regions)
 
 
 @LONG
-def test_versions_under_different_keys_wait(standby: Regions) -> None:  # noqa: F811
+def test_versions_under_different_keys_wait(standby: Regions) -> None:
     home = standby.home.client()
     for node in standby.nodes:
         create_key(node, "alias/prod")
@@ -148,7 +148,7 @@ def test_versions_under_different_keys_wait(standby: Regions) -> None:  # noqa: 
 
 
 @LONG
-def test_keys_that_differ_are_reported(standby: Regions) -> None:  # noqa: F811
+def test_keys_that_differ_are_reported(standby: Regions) -> None:
     for node in standby.nodes:
         create_key(node, "alias/counterpart", Policy=key_policy(node, node.region))
         create_key(node, "alias/copied", Policy=key_policy(node, HOME))
@@ -171,7 +171,7 @@ def test_keys_that_differ_are_reported(standby: Regions) -> None:  # noqa: F811
 
 
 @LONG
-def test_a_parameter_must_be_readable_in_both_regions(standby: Regions) -> None:  # noqa: F811
+def test_a_parameter_must_be_readable_in_both_regions(standby: Regions) -> None:
     home = standby.home.client(service="ssm")
     away = standby.away
     deny = {"Effect": "Deny", "Action": "*", "Resource": f"arn:aws:ssm:{HOME}:*:parameter/app/denied*"}
@@ -209,7 +209,7 @@ def test_a_parameter_must_be_readable_in_both_regions(standby: Regions) -> None:
 
 
 @LONG
-def test_a_parameter_waits_for_the_key_with_the_same_alias(standby: Regions) -> None:  # noqa: F811
+def test_a_parameter_waits_for_the_key_with_the_same_alias(standby: Regions) -> None:
     key = create_key(standby.home, "alias/prod")
     standby.home.client(service="ssm").put_parameter(Name="/db", Value="1", Type="SecureString", KeyId=key)
     standby.region_command(standby.home, "standby", "add", AWAY)
@@ -221,7 +221,7 @@ def test_a_parameter_waits_for_the_key_with_the_same_alias(standby: Regions) -> 
 
 
 @LONG
-def test_replicas_follow_an_alias_that_moves_in_the_standby(standby: Regions) -> None:  # noqa: F811
+def test_replicas_follow_an_alias_that_moves_in_the_standby(standby: Regions) -> None:
     away = standby.away
     create_key(standby.home, "alias/prod")
     old_key = create_key(away, "alias/prod")
@@ -249,7 +249,7 @@ def test_replicas_follow_an_alias_that_moves_in_the_standby(standby: Regions) ->
 
 
 @LONG
-def test_parameter_versions_are_withheld_with_the_primarys_key(standby: Regions) -> None:  # noqa: F811
+def test_parameter_versions_are_withheld_with_the_primarys_key(standby: Regions) -> None:
     away = standby.away
     keys = {}
     for alias in ("alias/old", "alias/new"):

@@ -18,15 +18,10 @@ from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.runner import running_runner
 from support.sign_in import enable
 from support.sign_in_providers import ScriptedProvider
-from support.standby import standby, wait_for_value  # noqa: F401
+from support.standby import wait_for_value
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")
-
-
-@pytest.fixture
-def regions(standby: Regions) -> Regions:  # noqa: F811
-    return standby
 
 
 def add_rule(regions: Regions, *options: str) -> None:
@@ -66,16 +61,16 @@ def restart(regions: Regions, node: Node, *options: str) -> None:
     regions.start(node)
 
 
-def test_check_and_plan_name_what_a_lost_primary_takes_with_it(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_check_and_plan_name_what_a_lost_primary_takes_with_it(standby: Regions) -> None:
+    home, away = standby.home, standby.away
     for name in ("prod/db", "forgotten/a", "forgotten/b"):
         home.client().create_secret(Name=name, SecretString="value")
-    regions.create_replicated("requested", "value")
+    standby.create_replicated("requested", "value")
     home.client(service="ssm").put_parameter(Name="/config/url", Value="value", Type="String")
     [item] = check(home)["items"]
     assert item["code"] == "standby-no-rule"
 
-    add_rule(regions, "--prefix", "prod/")
+    add_rule(standby, "--prefix", "prod/")
     wait_for_value(away, "prod/db", "value")
     wait_until_ready(away)
     home.kill()
@@ -83,27 +78,27 @@ def test_check_and_plan_name_what_a_lost_primary_takes_with_it(regions: Regions)
     uncovered = f"covers: 3. By the start of their names: forgotten/ in account {ACCOUNT} (2), /config/ in account"
     [item] = items(away, "standby-uncovered")
     assert uncovered in item["text"] and item["advice"].startswith(f"In {HOME}: ") and "ITS_DIRECTORY" in item["advice"]
-    plan = regions.region_command(away, "promote", "--from", HOME)
+    plan = standby.region_command(away, "promote", "--from", HOME)
     for text in (uncovered, "last reported at", "Ciphertexts of KMS keys", "rotation resume", "nodes and its runners"):
         assert text in plan
-    plan_id = regions.region_json(away, "promote", "--from", HOME)["plan"]
+    plan_id = standby.region_json(away, "promote", "--from", HOME)["plan"]
     assert f"This is plan {plan_id}." in plan
-    regions.region_command(away, "promote", "--from", HOME, "--accept-data-loss", "--plan", plan_id)
+    standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss", "--plan", plan_id)
 
 
 @LONG
-def test_check_omits_an_unused_direction_and_notices_a_lost_standby(regions: Regions) -> None:
+def test_check_omits_an_unused_direction_and_notices_a_lost_standby(standby: Regions) -> None:
     def reports() -> Any:
         done = conclave("region", "standby", "check", "--data-dir", away.data, "--format", "json")
         return json.loads(done.stdout)["reports"]
 
-    home, away = regions.home, regions.away
-    add_rule(regions)
+    home, away = standby.home, standby.away
+    add_rule(standby)
     home.client().create_secret(Name="db", SecretString="value")
     wait_for_value(away, "db", "value")
     for source, target in ((home, away), (away, home)):
-        regions.region_command(source, "switch-over", "--to", target.region)
-        regions.wait_until_delivered(target)
+        standby.region_command(source, "switch-over", "--to", target.region)
+        standby.wait_until_delivered(target)
     wait_for(lambda: [row["is_ready"] for row in reports()] == [True, True], ARRIVES_SECONDS, "readiness", every=0.5)
     home.kill()
 
@@ -115,23 +110,23 @@ def test_check_omits_an_unused_direction_and_notices_a_lost_standby(regions: Reg
 
 
 @LONG
-def test_printed_commands_cover_everything_and_status_agrees(regions: Regions) -> None:
-    home = regions.home
+def test_printed_commands_cover_everything_and_status_agrees(standby: Regions) -> None:
+    home = standby.home
     home.client().create_secret(Name="-odd", SecretString="value")
     home.client(service="ssm").put_parameter(Name="plain", Value="value", Type="String")
-    add_rule(regions, "--prefix", "prod/")
+    add_rule(standby, "--prefix", "prod/")
     finding = wait_for_finding(home, "standby-uncovered")
     assert finding["text"] == wait_for_item(home, "standby-uncovered")["text"]
     for _ in range(2):
         run_advice(wait_for_item(home, "standby-uncovered"))
     assert not items(home, "standby-uncovered")
-    wait_for_value(regions.away, "-odd", "value")
+    wait_for_value(standby.away, "-odd", "value")
 
 
 @LONG
-def test_standby_needs_a_runner_and_the_primarys_keys(regions: Regions, tmp_path: Path) -> None:
-    home, away = regions.home, regions.away
-    add_rule(regions)
+def test_standby_needs_a_runner_and_the_primarys_keys(standby: Regions, tmp_path: Path) -> None:
+    home, away = standby.home, standby.away
+    add_rule(standby)
     home.client().create_secret(Name="db")
     home.client().rotate_secret(
         SecretId="db",
@@ -156,9 +151,9 @@ def test_standby_needs_a_runner_and_the_primarys_keys(regions: Regions, tmp_path
 
 
 @LONG
-def test_standby_needs_the_primarys_sign_in_and_providers(regions: Regions, tmp_path: Path) -> None:
-    home, away = regions.home, regions.away
-    add_rule(regions)
+def test_standby_needs_the_primarys_sign_in_and_providers(standby: Regions, tmp_path: Path) -> None:
+    home, away = standby.home, standby.away
+    add_rule(standby)
     with ScriptedProvider(tmp_path) as people, ScriptedProvider(tmp_path) as workloads:
         enable(home, people)
         run(home, "operator", "provider", "allow", workloads.url, "--ca-file", workloads.ca_file)
@@ -171,9 +166,9 @@ def test_standby_needs_the_primarys_sign_in_and_providers(regions: Regions, tmp_
 
 
 @LONG
-def test_standby_needs_backups_and_an_audit_archive_if_the_primary_has_them(regions: Regions) -> None:
-    home, away = regions.home, regions.away
-    add_rule(regions)
+def test_standby_needs_backups_and_an_audit_archive_if_the_primary_has_them(standby: Regions) -> None:
+    home, away = standby.home, standby.away
+    add_rule(standby)
     item = wait_for_item(home, "standby-no-audit-archive")
     assert (item["severity"], item["region"]) == ("advice", HOME)
     with socket.create_server(("127.0.0.1", 0)) as syslog:
@@ -182,7 +177,7 @@ def test_standby_needs_backups_and_an_audit_archive_if_the_primary_has_them(regi
             snapshots = node.directory / "snapshots"
             snapshots.mkdir()
             address = f"127.0.0.1:{syslog.getsockname()[1]}"
-            restart(regions, node, "--snapshot-directory", str(snapshots), "--audit-syslog", address)
+            restart(standby, node, "--snapshot-directory", str(snapshots), "--audit-syslog", address)
 
         equip(home)
         run(home, "operator", "snapshot", "schedule", "--every", "6h")
@@ -199,10 +194,10 @@ def test_standby_needs_backups_and_an_audit_archive_if_the_primary_has_them(regi
 
 
 @LONG
-def test_paused_standby_is_not_ready_and_counts_the_waiting_changes(regions: Regions) -> None:
-    home, away = regions.home, regions.away
-    regions.region_command(home, "pause", AWAY)
-    add_rule(regions)
+def test_paused_standby_is_not_ready_and_counts_the_waiting_changes(standby: Regions) -> None:
+    home, away = standby.home, standby.away
+    standby.region_command(home, "pause", AWAY)
+    add_rule(standby)
     home.client().create_secret(Name="db", SecretString="value")
     report = check(home)
     assert report["pending_changes"] >= 1 and "as_of" not in report
@@ -210,7 +205,7 @@ def test_paused_standby_is_not_ready_and_counts_the_waiting_changes(regions: Reg
     run_advice(wait_for_item(home, "region-paused"))
     wait_until_ready(home)
 
-    regions.region_command(away, "accounts", "leave")
+    standby.region_command(away, "accounts", "leave")
     item = wait_for_item(home, "standby-accounts-not-shared")
     assert item["region"] == AWAY
     run_advice(item, its_node=away)
@@ -218,8 +213,8 @@ def test_paused_standby_is_not_ready_and_counts_the_waiting_changes(regions: Reg
 
 
 @LONG
-def test_only_the_clusters_account_may_check_over_the_api(regions: Regions) -> None:
-    home = regions.home
+def test_only_the_clusters_account_may_check_over_the_api(standby: Regions) -> None:
+    home = standby.home
     environment = {
         "AWS_ENDPOINT_URL": home.endpoint,
         "AWS_CA_BUNDLE": str(home.ca_file),

@@ -1,8 +1,5 @@
 """Neither KMS nor detaching a replica gives a caller in the standby a value that the primary refuses."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import base64
@@ -14,9 +11,8 @@ from support.explain import READ, explain
 from support.identities import client_with_credentials
 from support.marks import LONG
 from support.node import Node
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions, share_accounts
 from support.release import previous_executable
-from support.standby import share_accounts, standby  # noqa: F401
 from support.standby_access import (
     ALLOW_ALL,
     create_key,

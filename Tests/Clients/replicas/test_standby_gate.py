@@ -20,20 +20,13 @@ from support.functions import (
 )
 from support.marks import LONG
 from support.node import new_token
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.standby import secret_value, share_accounts, standby, wait_for_value  # noqa: F401
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions, share_accounts
+from support.standby import wait_for_value
 from support.standby_rotation import promote, resume, rotated_secret, wait_for_copies
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas", "rotation")
 AWAITING = "rotation-awaiting-standby"
-
-
-@pytest.fixture
-def regions(standby: Regions) -> Regions:  # noqa: F811
-    """Two regions with a rule for `prod/`."""
-    standby.region_command(standby.home, "standby", "add", AWAY, "--prefix", "prod/")
-    return standby
 
 
 @LONG
@@ -83,31 +76,31 @@ def test_a_restarted_primary_waits_for_its_standby_or_the_operator(tmp_path: Pat
 
 
 @LONG
-def test_resume_right_after_a_start_waits_for_the_standbys_answer(regions: Regions) -> None:
-    home = regions.home
+def test_resume_right_after_a_start_waits_for_the_standbys_answer(prod_regions: Regions) -> None:
+    home = prod_regions.home
     home.client().create_secret(Name="prod/db", SecretString="1")
-    regions.wait_until_delivered(home)
+    prod_regions.wait_until_delivered(home)
     for option in ("--strict", "--without-standby"):
         home.kill()
-        regions.start(home)
+        prod_regions.start(home)
         assert not {"awaited_regions", "skipped_regions"} & set(resume(home, option))
 
 
 @LONG
-def test_a_promoted_region_waits_for_the_former_primary_only_once_it_has_rejoined(regions: Regions) -> None:
+def test_a_promoted_region_waits_for_the_former_primary_only_once_it_has_rejoined(prod_regions: Regions) -> None:
     def restart() -> None:
         away.kill()
-        regions.start(away)
+        prod_regions.start(away)
 
-    home, away = regions.home, regions.away
+    home, away = prod_regions.home, prod_regions.away
     rotated_secret(home, "prod/db", register(home, FunctionName="f"))
-    wait_for_copies(regions)
+    wait_for_copies(prod_regions)
     for source, target in ((home, away), (away, home)):
-        regions.region_command(source, "switch-over", "--to", target.region)
-        regions.wait_until_delivered(target)
+        prod_regions.region_command(source, "switch-over", "--to", target.region)
+        prod_regions.wait_until_delivered(target)
     home.kill()
     restart()
-    promote(regions, away, HOME)
+    promote(prod_regions, away, HOME)
     assert "awaited_regions" not in resume(away, "--no-wait")
     assert "AwaitedStandby" not in rotation(away, "prod/db")
 
@@ -116,43 +109,43 @@ def test_a_promoted_region_waits_for_the_former_primary_only_once_it_has_rejoine
     away.client().rotate_secret(SecretId="prod/db")
     assert Invocation(away, "f").event["Step"] == "createSecret"
 
-    regions.start(home)
+    prod_regions.start(home)
     wait_for_finding(home, "region-rejoin-needed")
-    regions.wait_until_delivered(away)
-    regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
+    prod_regions.wait_until_delivered(away)
+    prod_regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
     for options in ([], ["--accept-data-loss"]):
-        repeated = regions.region_command(home, "rejoin", AWAY, *options)
+        repeated = prod_regions.region_command(home, "rejoin", AWAY, *options)
         assert "already rejoined" in repeated and "took over" not in repeated and "To do it" not in repeated
     away.client().put_secret_value(SecretId="prod/db", SecretString="second")
     wait_for_value(home, "prod/db", "second")
-    regions.wait_until_delivered(away)
+    prod_regions.wait_until_delivered(away)
     home.kill()
     restart()
     assert resume(away, "--no-wait")["awaited_regions"] == [HOME]
     assert rotation(away, "prod/db")["AwaitedStandby"] == HOME
 
 
-def test_a_primary_that_returns_after_a_promotion_hands_out_no_step(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_a_primary_that_returns_after_a_promotion_hands_out_no_step(prod_regions: Regions) -> None:
+    home, away = prod_regions.home, prod_regions.away
     function = register(home, FunctionName="f")
     rotated_secret(home, "prod/db", function)
     home.client().rotate_secret(SecretId="prod/db")
-    wait_for_copies(regions)
-    regions.cut()
+    wait_for_copies(prod_regions)
+    prod_regions.cut()
     rotated_secret(home, "prod/never-arrived", register(home, FunctionName="g"))
     home.client().rotate_secret(SecretId="prod/never-arrived")
     home.kill()
-    promote(regions, away, HOME)
+    promote(prod_regions, away, HOME)
     # While the standby sends nothing, only its answer can hold the former primary back.
-    regions.region_command(away, "pause", HOME)
-    regions.start(home)
-    regions.heal()
+    prod_regions.region_command(away, "pause", HOME)
+    prod_regions.start(home)
+    prod_regions.heal()
     wait_for_finding(home, AWAITING)
     assert not receive(home, "f") and not receive(home, "g")
     done = run(home, "rotation", "resume", "--without-standby")
     assert done.returncode == 1 and f"{AWAY} has answered that it has taken over" in done.stderr
 
-    regions.region_command(away, "resume", HOME)
+    prod_regions.region_command(away, "resume", HOME)
     assert "never-arrived" in Invocation(home, "g").event["SecretId"]
     assert call(home, "DescribeRotation", SecretId="prod/db")["State"] == "replica" and not receive(home, "f")
     assert resume(away)["dormant"] == []

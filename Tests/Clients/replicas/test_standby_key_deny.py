@@ -16,7 +16,6 @@ from support.marks import LONG
 from support.node import Node
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.standby import secret_value, share_accounts, standby, wait_for_value  # noqa: F401
 from support.standby_access import (
     ALLOW_ALL,
     call,
@@ -33,7 +32,7 @@ pytestmark = pytest.mark.about("replicas")
 
 
 @LONG
-def test_a_deny_that_misses_the_standbys_key_is_reported(standby: Regions) -> None:  # noqa: F811
+def test_a_deny_that_misses_the_standbys_key_is_reported(standby: Regions) -> None:
     keys = [create_key(node, "alias/prod") for node in standby.nodes]
     assert standby.region_json(standby.home, "standby", "add", AWAY)["warnings"] == []
     deny = {"Effect": "Deny", "Action": "kms:Decrypt", "Resource": "*"}
@@ -66,7 +65,7 @@ def test_a_deny_that_misses_the_standbys_key_is_reported(standby: Regions) -> No
     assert "different tags" in wait_for_finding(standby.home, "standby-key-policy-differs")["text"]
 
 
-def test_a_deny_on_the_primarys_key_holds_until_a_promotion(standby: Regions) -> None:  # noqa: F811
+def test_a_deny_on_the_primarys_key_holds_until_a_promotion(standby: Regions) -> None:
     home, away = standby.home, standby.away
     key = create_key(home, "alias/prod")
     create_key(away, "alias/prod")
@@ -150,7 +149,7 @@ def create_encrypted(regions: Regions, name: str) -> None:
 
 
 @LONG
-def test_a_deny_on_the_primarys_key_prevents_detaching(standby: Regions) -> None:  # noqa: F811
+def test_a_deny_on_the_primarys_key_prevents_detaching(standby: Regions) -> None:
     home, away = standby.home, standby.away
     key = create_key(home, "alias/prod")
     create_key(away, "alias/prod")
@@ -167,7 +166,7 @@ def test_a_deny_on_the_primarys_key_prevents_detaching(standby: Regions) -> None
 
 
 @LONG
-def test_a_deny_on_an_alias_that_only_the_primary_has_holds_and_is_reported(standby: Regions) -> None:  # noqa: F811
+def test_a_deny_on_an_alias_that_only_the_primary_has_holds_and_is_reported(standby: Regions) -> None:
     home, away = standby.home, standby.away
     key = create_key(home, "alias/prod")
     standby_key = create_key(away, "alias/prod")
@@ -192,7 +191,7 @@ def test_a_deny_on_an_alias_that_only_the_primary_has_holds_and_is_reported(stan
 
 @LONG
 @pytest.mark.parametrize("service", ["secretsmanager", "ssm"])
-def test_a_moved_alias_reaches_the_standby_before_new_values(standby: Regions, service: str) -> None:  # noqa: F811
+def test_a_moved_alias_reaches_the_standby_before_new_values(standby: Regions, service: str) -> None:
     home, away = standby.home, standby.away
     for node in standby.nodes:
         create_key(node, "alias/prod")

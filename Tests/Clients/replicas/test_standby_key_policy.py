@@ -1,8 +1,5 @@
 """Whoever the primary's KMS key refuses is refused in the standby, on every way to read."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import base64
@@ -16,9 +13,9 @@ from support.findings import findings_with_code, wait_for_finding
 from support.identities import client_with_credentials
 from support.marks import LONG
 from support.node import Node, new_name
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions, share_accounts
 from support.release import previous_executable
-from support.standby import share_accounts, standby, wait_for_value  # noqa: F401
+from support.standby import wait_for_value
 from support.standby_access import (
     ALLOW_ALL,
     create_key,

@@ -1,7 +1,5 @@
 """A URL and a bare password keep rotating after a promotion, and a restore or a lockout is noticed and repaired."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import json
@@ -20,7 +18,7 @@ from support.marks import LONG
 from support.node import Node
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.runner import running_runner
-from support.standby import standby, wait_for_value  # noqa: F401
+from support.standby import wait_for_value
 from support.standby_rotation import promote, resume, wait_for_copies
 from support.stopped_rotation import RotatedLogin, url_of
 from support.waiting import wait_for

@@ -13,16 +13,10 @@ from support.marks import LONG
 from support.node import Node
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.standby import standby  # noqa: F401
 from support.waiting import wait_for
 from support.watch import Watcher
 
 pytestmark = pytest.mark.about("replicas")
-
-
-@pytest.fixture
-def regions(standby: Regions) -> Regions:  # noqa: F811
-    return standby
 
 
 def ssm(node: Node) -> Any:
@@ -91,8 +85,8 @@ def create_key(node: Node) -> str:
     return key
 
 
-def test_parameters_follow_as_read_only_replicas(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_parameters_follow_as_read_only_replicas(standby: Regions) -> None:
+    home, away = standby.home, standby.away
     for name in ("/prod/old", "/prod/taken", "/test/old"):
         put(home, name, "1")
     put(home, "/prod/old", "2", Description="second")
@@ -100,7 +94,7 @@ def test_parameters_follow_as_read_only_replicas(regions: Regions) -> None:
     tag(home, "/prod/old", "shop")
     put(away, "/prod/taken", "own")
     watcher = Watcher(away, ParameterPaths=["/prod"])
-    add_rule(regions, "--prefix", "prod/")
+    add_rule(standby, "--prefix", "prod/")
     put(home, "/prod/new", "a,b", Type="StringList")
     wait_for_value(away, "/prod/new", "a,b")
     wait_for_value(away, "/prod/old:stable", "1")
@@ -122,59 +116,59 @@ def test_parameters_follow_as_read_only_replicas(regions: Regions) -> None:
 
     ssm(home).delete_parameter(Name="/prod/old")
     wait_for_value(away, "/prod/old", None)
-    (row,) = replaced(regions, away)
+    (row,) = replaced(standby, away)
     assert kept_days(row) == 7
-    regions.region_command(away, "replaced", "restore", row["arn"])
+    standby.region_command(away, "replaced", "restore", row["arn"])
     put(away, "/prod/old", "3")
     assert values(away, "/prod/old") == ["1", "2", "3"]
-    assert replaced(regions, away) == []
+    assert replaced(standby, away) == []
 
 
 @LONG
-def test_a_history_larger_than_a_batch_arrives(regions: Regions) -> None:
+def test_a_history_larger_than_a_batch_arrives(standby: Regions) -> None:
     def write(numbers: range) -> None:
         for number in numbers:
-            put(regions.home, "/large", f"{number:08192}", Tier="Advanced")
+            put(standby.home, "/large", f"{number:08192}", Tier="Advanced")
 
     def wait_for_history(newest: int) -> None:
         # Gives each batch its own timeout, since a debug build on a busy machine needs seconds for one.
         for version in range(newest, newest - 100, -11):
-            wait_for_value(regions.away, f"/large:{version}", f"{version - 1:08192}")
-        regions.wait_until_delivered(regions.home)
-        assert history(regions.away, "/large") == history(regions.home, "/large")
+            wait_for_value(standby.away, f"/large:{version}", f"{version - 1:08192}")
+        standby.wait_until_delivered(standby.home)
+        assert history(standby.away, "/large") == history(standby.home, "/large")
 
     write(range(105))
-    add_rule(regions)
+    add_rule(standby)
     wait_for_history(105)
-    regions.region_command(regions.home, "pause", AWAY)
+    standby.region_command(standby.home, "pause", AWAY)
     write(range(105, 210))
-    regions.region_command(regions.home, "resume", AWAY)
+    standby.region_command(standby.home, "resume", AWAY)
     wait_for_history(210)
-    assert replaced(regions, regions.away) == []
+    assert replaced(standby, standby.away) == []
 
 
 @LONG
-def test_more_parameters_than_a_batch_are_replicated_and_promoted(regions: Regions) -> None:
-    client = ssm(regions.home)
+def test_more_parameters_than_a_batch_are_replicated_and_promoted(standby: Regions) -> None:
+    client = ssm(standby.home)
     for number in range(300):
         client.put_parameter(Name=f"/many/{number}", Value="1", Type="String")
-    add_rule(regions)
+    add_rule(standby)
     promote = ("promote", "--from", HOME)
     wait_for(
-        lambda: "300 parameters" in plan_of(regions.away, *promote),
+        lambda: "300 parameters" in plan_of(standby.away, *promote),
         ARRIVES_SECONDS,
         "all parameters",
         every=0.3,
     )
-    regions.home.kill()
-    assert "300 parameters" in regions.region_command(regions.away, *promote, "--accept-data-loss")
-    assert "Promotion 1 already took over" in regions.region_command(regions.away, *promote, "--accept-data-loss")
+    standby.home.kill()
+    assert "300 parameters" in standby.region_command(standby.away, *promote, "--accept-data-loss")
+    assert "Promotion 1 already took over" in standby.region_command(standby.away, *promote, "--accept-data-loss")
 
 
 @LONG
-def test_versions_wait_for_the_key_with_the_same_alias(regions: Regions) -> None:
-    home, away = regions.home, regions.away
-    add_rule(regions)
+def test_versions_wait_for_the_key_with_the_same_alias(standby: Regions) -> None:
+    home, away = standby.home, standby.away
+    add_rule(standby)
     put(home, "/db", "1")
     wait_for_value(away, "/db", "1")
     put(home, "/db", "2", KeyId=create_key(home))
@@ -183,98 +177,98 @@ def test_versions_wait_for_the_key_with_the_same_alias(regions: Regions) -> None
     assert values(away, "/db") == ["1"]
     put(home, "/db", "3", KeyId="alias/aws/ssm")
     wait_for_value(away, "/db", "3")
-    regions.wait_until_delivered(home)
+    standby.wait_until_delivered(home)
     assert values(away, "/db") == ["1", "3"]
     create_key(away)
-    add_rule(regions)
+    add_rule(standby)
     wait_for_value(away, "/db:2", "2")
     assert [version["KeyId"] for version in history(away, "/db")] == ["alias/aws/ssm", "alias/prod", "alias/aws/ssm"]
 
 
 @LONG
-def test_a_replica_expires_only_after_a_promotion(regions: Regions) -> None:
-    home, away = regions.home, regions.away
-    add_rule(regions)
+def test_a_replica_expires_only_after_a_promotion(standby: Regions) -> None:
+    home, away = standby.home, standby.away
+    add_rule(standby)
     expiry = (datetime.now(timezone.utc) + timedelta(seconds=6)).strftime("%Y-%m-%dT%H:%M:%SZ")
     policies = json.dumps([{"Type": "Expiration", "Version": "1.0", "Attributes": {"Timestamp": expiry}}])
     put(home, "/trial", "1", Tier="Advanced", Policies=policies)
     wait_for_value(away, "/trial", "1")
-    regions.cut()
+    standby.cut()
     # The standby's own parameter shows when its enforcer has passed the time.
     put(away, "/own", "1", Tier="Advanced", Policies=policies)
     wait_for_value(away, "/own", None)
     assert history(away, "/trial")[0]["Policies"][0]["PolicyType"] == "Expiration"
     assert "parameter/trial has expired" in plan_of(away, "promote", "--from", HOME)
-    regions.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
+    standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
     wait_for_value(away, "/trial", None)
 
 
 @pytest.mark.parametrize("discards_history", [False, True])
-def test_promotion_and_rejoin(regions: Regions, discards_history: bool) -> None:
-    home, away = regions.home, regions.away
-    add_rule(regions)
+def test_promotion_and_rejoin(standby: Regions, discards_history: bool) -> None:
+    home, away = standby.home, standby.away
+    add_rule(standby)
     for name in ("/diverged", "/same"):
         put(home, name, "1")
     wait_for_value(away, "/same", "1")
-    regions.wait_until_delivered(home)
-    regions.region_command(home, "pause", AWAY)
+    standby.wait_until_delivered(home)
+    standby.region_command(home, "pause", AWAY)
     put(home, "/diverged", "lost")
-    assert regions.region_json(away, "promote", "--from", HOME, "--accept-data-loss")["parameters"] == 2
+    assert standby.region_json(away, "promote", "--from", HOME, "--accept-data-loss")["parameters"] == 2
     for name in ("/diverged", "/same"):
         put(away, name, "2")
-    regions.wait_until_delivered(away)
+    standby.wait_until_delivered(away)
     with pytest.raises(ClientError, match=AWAY):
         put(home, "/same", "stale")
-    regions.region_command(home, "resume", AWAY)
+    standby.region_command(home, "resume", AWAY)
     plan = json.loads(plan_of(home, "rejoin", AWAY, "--format", "json"))["parameters"]
     assert "never arrived stays in" in plan_of(home, "rejoin", AWAY)
     assert {row["name"]: row["lost_versions"] for row in plan} == {"diverged": [2], "same": []}
-    regions.region_command(home, "rejoin", AWAY, "--accept-data-loss", *["--discard-history"] * discards_history)
+    standby.region_command(home, "rejoin", AWAY, "--accept-data-loss", *["--discard-history"] * discards_history)
     for name in ("/diverged", "/same"):
         wait_for(lambda name=name: values(home, name) == ["1", "2"], ARRIVES_SECONDS, f"{name} to follow")
-    rows = replaced(regions, home)
+    rows = replaced(standby, home)
     assert [kept_days(row) for row in rows] == ([] if discards_history else [30])
     if discards_history:
         return
     refused = conclave("region", "replaced", "restore", rows[0]["arn"], "--data-dir", home.data)
     assert f"'conclave region pause {HOME}' in {AWAY}, run 'conclave region standby detach'" in refused.stderr
-    regions.region_command(away, "pause", HOME)
-    regions.region_command(home, "standby", "detach", "/diverged", "--account", account_of(home))
+    standby.region_command(away, "pause", HOME)
+    standby.region_command(home, "standby", "detach", "/diverged", "--account", account_of(home))
     ssm(home).delete_parameter(Name="/diverged")
-    regions.region_command(home, "replaced", "restore", rows[0]["arn"])
-    regions.region_command(away, "resume", HOME)
-    regions.wait_until_delivered(away)
+    standby.region_command(home, "replaced", "restore", rows[0]["arn"])
+    standby.region_command(away, "resume", HOME)
+    standby.wait_until_delivered(away)
     assert values(home, "/diverged") == ["1", "lost"]
 
 
 @LONG
-def test_a_detached_parameter_is_not_overwritten(regions: Regions) -> None:
-    home, away = regions.home, regions.away
-    add_rule(regions)
+def test_a_detached_parameter_is_not_overwritten(standby: Regions) -> None:
+    home, away = standby.home, standby.away
+    add_rule(standby)
     put(home, "/db", "1")
     wait_for_value(away, "/db", "1")
     detach = ("standby", "detach", "/db", "--account", account_of(away))
-    regions.region_command(away, *detach)
+    standby.region_command(away, *detach)
     assert "no replica" in conclave("region", *detach, "--data-dir", away.data).stderr
     put(away, "/db", "own")
     put(home, "/db", "2")
-    regions.wait_until_delivered(home)
+    standby.wait_until_delivered(home)
     ssm(home).delete_parameter(Name="/db")
-    regions.wait_until_delivered(home)
+    standby.wait_until_delivered(home)
     assert values(away, "/db") == ["1", "own"]
 
 
 @LONG
-def test_a_restored_standby_catches_up(regions: Regions) -> None:
-    home, away = regions.home, regions.away
-    add_rule(regions)
+def test_a_restored_standby_catches_up(standby: Regions) -> None:
+    home, away = standby.home, standby.away
+    add_rule(standby)
     put(home, "/db", "1")
     wait_for_value(away, "/db", "1")
-    snapshot = regions.directory / "snapshot"
+    snapshot = standby.directory / "snapshot"
     assert conclave("operator", "snapshot", "save", snapshot, "--data-dir", away.data).returncode == 0
     for value in "23":
         put(home, "/db", value)
-    regions.wait_until_delivered(home)
-    regions.restore(away, snapshot)
-    regions.region_command(away, "resume", HOME)
+    standby.wait_until_delivered(home)
+    standby.restore(away, snapshot)
+    standby.region_command(away, "resume", HOME)
     wait_for(lambda: values(away, "/db") == ["1", "2", "3"], ARRIVES_SECONDS, "the lost versions")

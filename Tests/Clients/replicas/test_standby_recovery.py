@@ -14,16 +14,10 @@ from support.marks import LONG
 from support.node import Node
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.standby import secret_value, stale_client, standby  # noqa: F401
+from support.standby import secret_value, stale_client
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")
-
-
-@pytest.fixture
-def regions(standby: Regions) -> Regions:  # noqa: F811
-    standby.region_command(standby.home, "standby", "add", AWAY)
-    return standby
 
 
 def create(node: Node, name: str, value: str) -> None:

@@ -29,9 +29,9 @@ from support.functions import (
 )
 from support.marks import LONG
 from support.node import Node
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions, share_accounts
 from support.runner import running_runner
-from support.standby import secret_value, share_accounts, standby, wait_for_value  # noqa: F401
+from support.standby import secret_value, wait_for_value
 from support.standby_rotation import CONFLICT, promote, resume, rotated_secret, wait_for_copies
 from support.waiting import wait_for
 
@@ -40,20 +40,13 @@ pytestmark = pytest.mark.about("replicas", "rotation")
 ROLE_DENIED = "standby-function-role-denied"
 
 
-@pytest.fixture
-def regions(standby: Regions) -> Regions:  # noqa: F811
-    """Two regions with a rule for `prod/`."""
-    standby.region_command(standby.home, "standby", "add", AWAY, "--prefix", "prod/")
-    return standby
-
-
 def function_names(node: Node) -> list[str]:
     return [function["FunctionName"] for function in node.client(service="lambda").list_functions()["Functions"]]
 
 
 @LONG
-def test_resume_starts_a_dormant_rotation_with_the_copy_of_its_function(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_resume_starts_a_dormant_rotation_with_the_copy_of_its_function(prod_regions: Regions) -> None:
+    home, away = prod_regions.home, prod_regions.away
     code = zip_archive({"bootstrap": random.Random(1).randbytes(500_000)})
     administrator = f"arn:aws:secretsmanager:{HOME}:123456789012:secret:prod/admin-abcdef"
     function = register(home, "any", code=code, variables={"ADMIN": administrator}, FunctionName="f")
@@ -67,11 +60,11 @@ def test_resume_starts_a_dormant_rotation_with_the_copy_of_its_function(regions:
         Principal="secretsmanager.amazonaws.com",
         SourceArn=arn,
     )
-    wait_for_copies(regions)
+    wait_for_copies(prod_regions)
     assert function_names(away) == []
     home.kill()
 
-    promote(regions, away, HOME)
+    promote(prod_regions, away, HOME)
     assert (rotation(away, "prod/db")["State"], rotation(away, "prod/db")["Dormant"]) == ("off", True)
     assert "off, dormant" in command(away, "rotation", "list").stdout
     output = resume(away, "--no-wait")
@@ -88,24 +81,24 @@ def test_resume_starts_a_dormant_rotation_with_the_copy_of_its_function(regions:
 
 
 @LONG
-def test_a_rotation_that_runs_in_neither_region_is_a_finding_in_both(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_a_rotation_that_runs_in_neither_region_is_a_finding_in_both(prod_regions: Regions) -> None:
+    home, away = prod_regions.home, prod_regions.away
     function = register(home, FunctionName="f")
     for name in ("prod/kept", "prod/cancelled"):
         rotated_secret(home, name, function)
-    wait_for_copies(regions)
-    promote(regions, away, HOME)
-    regions.wait_until_delivered(away)
-    regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
+    wait_for_copies(prod_regions)
+    promote(prod_regions, away, HOME)
+    prod_regions.wait_until_delivered(away)
+    prod_regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
     assert ": 2." in wait_for_finding(away, "rotation-dormant")["text"]
     wait_for_finding(home, "rotation-in-neither-region")
     away.client().cancel_rotate_secret(SecretId="prod/cancelled")
     wait_for(lambda: "Dormant" not in rotation(home, "prod/cancelled"), ARRIVES_SECONDS, "the cancellation")
 
     # The dormancy survives a promotion back, and the former primary then uses its own function.
-    promote(regions, home, AWAY)
-    regions.wait_until_delivered(home)
-    regions.region_command(away, "rejoin", HOME, "--accept-data-loss")
+    promote(prod_regions, home, AWAY)
+    prod_regions.wait_until_delivered(home)
+    prod_regions.region_command(away, "rejoin", HOME, "--accept-data-loss")
     wait_for_finding(away, "rotation-in-neither-region")
     assert resume(home)["taken_over_count"] == 1
     wait_for_no_finding(away, "rotation-in-neither-region")
@@ -113,15 +106,15 @@ def test_a_rotation_that_runs_in_neither_region_is_a_finding_in_both(regions: Re
 
 
 @LONG
-def test_ordinary_and_detached_replicas_do_not_become_dormant(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_ordinary_and_detached_replicas_do_not_become_dormant(prod_regions: Regions) -> None:
+    home, away = prod_regions.home, prod_regions.away
     function = register(home, FunctionName="f")
     for name in ("promoted", "detached"):
         rotated_secret(home, name, function)
         home.client().replicate_secret_to_regions(SecretId=name, AddReplicaRegions=[{"Region": AWAY}])
-        regions.wait_for_status(name, "InSync")
+        prod_regions.wait_for_status(name, "InSync")
     away.client().stop_replication_to_replica(SecretId="detached")
-    promote(regions, away, HOME)
+    promote(prod_regions, away, HOME)
 
     register(away, FunctionName="f")
     assert not [finding for finding in status(away)["findings"] if finding["code"].startswith("rotation-")]
@@ -174,43 +167,43 @@ def test_resume_runs_only_the_functions_that_the_primary_had_at_the_promotion(tm
 
 
 @LONG
-def test_a_newer_copy_replaces_an_activated_one(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_a_newer_copy_replaces_an_activated_one(prod_regions: Regions) -> None:
+    home, away = prod_regions.home, prod_regions.away
     rotated_secret(home, "prod/db", register(home, FunctionName="f"))
-    wait_for_copies(regions)
+    wait_for_copies(prod_regions)
     for source, target in ((home, away), (away, home)):
-        regions.region_command(source, "switch-over", "--to", target.region)
+        prod_regions.region_command(source, "switch-over", "--to", target.region)
     variables = {"Variables": {"NEW": "1"}}
     home.client(service="lambda").update_function_configuration(FunctionName="f", Environment=variables)
-    regions.region_command(home, "switch-over", "--to", AWAY)
+    prod_regions.region_command(home, "switch-over", "--to", AWAY)
     assert away.client(service="lambda").get_function_configuration(FunctionName="f")["Environment"] == variables
     assert rotation(away, "prod/db")["State"] == "idle"
 
 
 @LONG
-def test_activating_a_copy_respects_the_accounts_limit(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_activating_a_copy_respects_the_accounts_limit(prod_regions: Regions) -> None:
+    home, away = prod_regions.home, prod_regions.away
     role = make_role(home)
     rotated_secret(home, "prod/db", register(home, FunctionName="f", Role=role))
-    wait_for_copies(regions)
+    wait_for_copies(prod_regions)
     functions = away.client(service="lambda")
     for number in range(1000):
         functions.create_function(
             FunctionName=f"own-{number}", Runtime="provided.al2023", Handler="conclave.generated", Role=role, Code={}
         )
-    promote(regions, away, HOME)
+    promote(prod_regions, away, HOME)
     assert "no room" in resume(away)["dormant"][0]["detail"]
     functions.delete_function(FunctionName="own-0")
     assert resume(away)["dormant"] == []
 
 
 @LONG
-def test_a_superseded_secret_that_is_freed_can_resume_its_rotation(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_a_superseded_secret_that_is_freed_can_resume_its_rotation(prod_regions: Regions) -> None:
+    home, away = prod_regions.home, prod_regions.away
     rotated_secret(home, "prod/db", register(home, FunctionName="f"))
-    wait_for_copies(regions)
-    promote(regions, away, HOME)
-    regions.wait_until_delivered(away)
+    wait_for_copies(prod_regions)
+    promote(prod_regions, away, HOME)
+    prod_regions.wait_until_delivered(away)
     assert not findings_with_code(home, "rotation-in-neither-region")
     # The standby may have taken over before it confirmed the primary's role.
     assert resume(home).keys() - {"awaited_regions"} == {"done"}
@@ -221,8 +214,10 @@ def test_a_superseded_secret_that_is_freed_can_resume_its_rotation(regions: Regi
 
 
 @LONG
-def test_a_generated_role_reaches_only_its_secrets_replicas_in_other_regions(regions: Regions, tmp_path: Path) -> None:
-    home, away = regions.home, regions.away
+def test_a_generated_role_reaches_only_its_secrets_replicas_in_other_regions(
+    prod_regions: Regions, tmp_path: Path
+) -> None:
+    home, away = prod_regions.home, prod_regions.away
     for node in (home, away):
         kms = node.client(service="kms")
         kms.create_alias(AliasName="alias/prod", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
@@ -238,11 +233,11 @@ def test_a_generated_role_reaches_only_its_secrets_replicas_in_other_regions(reg
         for name in names:
             version = home.client().rotate_secret(SecretId=name, RotationLambdaARN=created.stdout.strip())["VersionId"]
             wait_for_event(home, name, version, "succeeded")
-    wait_for_copies(regions)
+    wait_for_copies(prod_regions)
     assert findings_with_code(away, ROLE_DENIED) == []
     home.kill()
-    assert "the inline policy rotation" not in regions.region_command(away, "promote", "--from", HOME)
-    promote(regions, away, HOME)
+    assert "the inline policy rotation" not in prod_regions.region_command(away, "promote", "--from", HOME)
+    promote(prod_regions, away, HOME)
     resume(away)
     with running_runner(away, tmp_path / "away"):
         for name in names:
@@ -253,12 +248,12 @@ def test_a_generated_role_reaches_only_its_secrets_replicas_in_other_regions(reg
 
 
 @LONG
-def test_a_generated_roles_pattern_follows_the_functions_name_in_other_regions(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_a_generated_roles_pattern_follows_the_functions_name_in_other_regions(prod_regions: Regions) -> None:
+    home, away = prod_regions.home, prod_regions.away
     role = make_role(home)
     created = command(home, "function", "create", "f", "--kind", "generated", "--secret", "team/*")
     assert created.returncode == 0, created.stderr
-    wait_for_copies(regions)
+    wait_for_copies(prod_regions)
     for name in "fg":
         rotated_secret(away, f"team/{name}", register(away, FunctionName=name, Role=role))
     assert explain(away, f"role/f@{HOME}", READ, "team/f")["decision"] == "allowed"
@@ -266,8 +261,8 @@ def test_a_generated_roles_pattern_follows_the_functions_name_in_other_regions(r
 
 
 @LONG
-def test_a_role_that_would_fail_in_the_standby_is_reported(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_a_role_that_would_fail_in_the_standby_is_reported(prod_regions: Regions) -> None:
+    home, away = prod_regions.home, prod_regions.away
     for node in (home, away):
         kms = node.client(service="kms")
         kms.create_alias(AliasName="alias/prod", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
@@ -296,7 +291,9 @@ def test_a_role_that_would_fail_in_the_standby_is_reported(regions: Regions) -> 
     wait_for(
         lambda: ROLE_DENIED in run(home, "region", "standby", "check").stdout, ARRIVES_SECONDS, "the check", every=0.5
     )
-    assert f"its role {role} is not allowed" in regions.region_command(home, "switch-over", "--to", AWAY, "--dry-run")
+    assert f"its role {role} is not allowed" in prod_regions.region_command(
+        home, "switch-over", "--to", AWAY, "--dry-run"
+    )
     allow(f"{AWAY}:*")
     wait_for_text("is not allowed kms:GenerateDataKey")
     allow(f"{AWAY}:*", via="*")
@@ -304,14 +301,14 @@ def test_a_role_that_would_fail_in_the_standby_is_reported(regions: Regions) -> 
 
 
 @LONG
-def test_a_removed_rules_functions_keep_following(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_a_removed_rules_functions_keep_following(prod_regions: Regions) -> None:
+    home, away = prod_regions.home, prod_regions.away
     role = make_role(home)
     rotated_secret(home, "prod/db", register(home, FunctionName="f", Role=role))
     own_function = register(away, FunctionName="f", Role=role)
-    wait_for_copies(regions)
-    regions.region_command(home, "standby", "remove", AWAY)
-    wait_for(lambda: HOME not in regions.region_command(away, "standby", "list"), ARRIVES_SECONDS, "the removal")
+    wait_for_copies(prod_regions)
+    prod_regions.region_command(home, "standby", "remove", AWAY)
+    wait_for(lambda: HOME not in prod_regions.region_command(away, "standby", "list"), ARRIVES_SECONDS, "the removal")
     home.client(service="lambda").update_function_configuration(
         FunctionName="f", Environment={"Variables": {"AB": "1"}}
     )
@@ -320,37 +317,37 @@ def test_a_removed_rules_functions_keep_following(regions: Regions) -> None:
 
 
 @LONG
-def test_a_copys_variables_follow_the_standbys_alias(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_a_copys_variables_follow_the_standbys_alias(prod_regions: Regions) -> None:
+    home, away = prod_regions.home, prod_regions.away
     keys = []
     for node in (home, away):
         kms = node.client(service="kms")
         keys.append(kms.create_key()["KeyMetadata"]["Arn"])
         kms.create_alias(AliasName="alias/prod", TargetKeyId=keys[-1])
     rotated_secret(home, "prod/db", register(home, variables={"TOKEN": "t"}, FunctionName="f", KMSKeyArn=keys[0]))
-    wait_for_copies(regions)
+    wait_for_copies(prod_regions)
     kms.disable_key(KeyId=keys[1])
     wait_for_finding(away, "standby-function-key-missing")
     new_key = kms.create_key()["KeyMetadata"]["Arn"]
     kms.update_alias(AliasName="alias/prod", TargetKeyId=new_key)
     wait_for_no_finding(away, "standby-function-key-missing")
 
-    promote(regions, away, HOME)
+    promote(prod_regions, away, HOME)
     kms.disable_key(KeyId=new_key)
     assert "alias/prod" in resume(away)["dormant"][0]["detail"]
     kms.enable_key(KeyId=new_key)
     assert resume(away)["dormant"] == []
 
 
-def test_resume_finishes_an_interrupted_rotation(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_resume_finishes_an_interrupted_rotation(prod_regions: Regions) -> None:
+    home, away = prod_regions.home, prod_regions.away
     function = register(home, "conclave.postgresql-single-user", FunctionName="f")
     rotated_secret(home, "prod/db", function)
     version = home.client().rotate_secret(SecretId="prod/db")["VersionId"]
     Invocation(home, "f").perform_step("second").end()
-    wait_for_copies(regions)
+    wait_for_copies(prod_regions)
     home.kill()
-    promote(regions, away, HOME)
+    promote(prod_regions, away, HOME)
     resume(away, "--no-wait")
     for step in STEPS:
         invocation = Invocation(away, "f")
@@ -360,22 +357,22 @@ def test_resume_finishes_an_interrupted_rotation(regions: Regions) -> None:
 
 
 @LONG
-def test_variables_under_a_kms_key_wait_for_the_standbys_key(regions: Regions) -> None:
+def test_variables_under_a_kms_key_wait_for_the_standbys_key(prod_regions: Regions) -> None:
     def create_key(node: Node) -> str:
         kms = node.client(service="kms")
         key: str = kms.create_key()["KeyMetadata"]["Arn"]
         kms.create_alias(AliasName="alias/prod", TargetKeyId=key)
         return key
 
-    home, away = regions.home, regions.away
+    home, away = prod_regions.home, prod_regions.away
     function = register(home, variables={"TOKEN": "t"}, FunctionName="f", KMSKeyArn=create_key(home))
     rotated_secret(home, "prod/db", function)
     assert "alias/prod" in wait_for_finding(away, "standby-function-key-missing")["text"]
     key = create_key(away)
     wait_for_no_finding(away, "standby-function-key-missing")
 
-    promote(regions, away, HOME)
-    regions.wait_until_delivered(away)
+    promote(prod_regions, away, HOME)
+    prod_regions.wait_until_delivered(away)
     assert resume(away)["dormant"] == []
     functions = away.client(service="lambda")
     assert functions.get_function_configuration(FunctionName="f")["Environment"]["Variables"] == {"TOKEN": "t"}
@@ -384,8 +381,8 @@ def test_variables_under_a_kms_key_wait_for_the_standbys_key(regions: Regions) -
 
 
 @LONG
-def test_the_standbys_own_function_is_kept_and_a_deleted_functions_copy_is_dropped(regions: Regions) -> None:
-    home, away = regions.home, regions.away
+def test_the_standbys_own_function_is_kept_and_a_deleted_functions_copy_is_dropped(prod_regions: Regions) -> None:
+    home, away = prod_regions.home, prod_regions.away
     role = make_role(home)
     for name in ("changed", "deleted"):
         rotated_secret(home, f"prod/{name}", register(home, FunctionName=name, Role=role))
@@ -402,7 +399,7 @@ def test_the_standbys_own_function_is_kept_and_a_deleted_functions_copy_is_dropp
 
 
 @LONG
-def test_an_application_with_a_rotating_password_moves_to_the_standby(regions: Regions, tmp_path: Path) -> None:
+def test_an_application_with_a_rotating_password_moves_to_the_standby(prod_regions: Regions, tmp_path: Path) -> None:
     def application_login(node: Node) -> Login:
         program = "import os; assert os.environ['POOL'] == '8'; print(os.environ['DB'])"
         done = command(
@@ -416,7 +413,7 @@ def test_an_application_with_a_rotating_password_moves_to_the_standby(regions: R
         event = wait_for_event(node, "prod/db", version, "succeeded", "stepFailed")
         assert event["Kind"] == "succeeded", event["Detail"]
 
-    home, away = regions.home, regions.away
+    home, away = prod_regions.home, prod_regions.away
     with running_database(PostgreSQL) as database:
         trust = ("--trust-file", database.authority.file)
         home.client(service="ssm").put_parameter(Name="/prod/app/POOL", Value="8", Type="SecureString")
@@ -431,10 +428,10 @@ def test_an_application_with_a_rotating_password_moves_to_the_standby(regions: R
         with running_runner(home, tmp_path / "home", *trust):
             rotate(home, RotationLambdaARN=created.stdout.strip())
         before = application_login(home)
-        wait_for_copies(regions)
+        wait_for_copies(prod_regions)
         home.kill()
 
-        promote(regions, away, HOME)
+        promote(prod_regions, away, HOME)
         with running_runner(away, tmp_path / "away", *trust):
             lines = command_output(away, "rotation", "resume", "--strict").splitlines()
             assert lines[1] == "Rotations taken over from another region: 1. Still dormant: 0."

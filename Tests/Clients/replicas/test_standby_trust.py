@@ -15,15 +15,9 @@ from support.node import Node
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, Regions
 from support.sign_in import Browser, ScriptedProvider, enable
-from support.standby import standby  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas", "login", "kubernetes")
-
-
-@pytest.fixture
-def regions(standby: Regions) -> Regions:  # noqa: F811
-    return standby
 
 
 def own_ca(node: Node) -> str:
@@ -39,12 +33,12 @@ def wait_for_bundle(node: Node, expected: str) -> None:
     assert sign_in_offer(node)["certificates"] == expected
 
 
-def test_a_rule_adds_the_other_ca_and_the_end_of_the_pairing_removes_it(regions: Regions, tmp_path: Path) -> None:
-    home, away = regions.nodes
+def test_a_rule_adds_the_other_ca_and_the_end_of_the_pairing_removes_it(standby: Regions, tmp_path: Path) -> None:
+    home, away = standby.nodes
     terminal = Terminal(tmp_path / "operator")
 
     def follow_advice(*command: str) -> Path:
-        terminal.run(regions.region_command(home, *command).split("Hand out the CA file again: ")[1])
+        terminal.run(standby.region_command(home, *command).split("Hand out the CA file again: ")[1])
         return terminal.directory / "ca.pem"
 
     before = sign_in_offer(home)
@@ -70,22 +64,22 @@ def test_a_node_that_never_ran_prints_only_its_ca(tmp_path: Path) -> None:
 
 
 @LONG
-def test_the_bundle_follows_a_ca_rotation_and_outlasts_a_promotion(regions: Regions) -> None:
-    home, away = regions.nodes
-    regions.region_command(home, "standby", "add", AWAY)
+def test_the_bundle_follows_a_ca_rotation_and_outlasts_a_promotion(standby: Regions) -> None:
+    home, away = standby.nodes
+    standby.region_command(home, "standby", "add", AWAY)
     for options in ((), ("--finish",)):
         admin_output(away, "operator", "rotate-authority", *options)
         wait_for_bundle(home, both_cas(home, away))
     home.kill()
-    regions.region_command(away, "promote", "--from", home.region, "--accept-data-loss")
+    standby.region_command(away, "promote", "--from", home.region, "--accept-data-loss")
     assert printed_bundle(away) == both_cas(away, home)
-    regions.region_command(away, "accounts", "leave", "--yes")
+    standby.region_command(away, "accounts", "leave", "--yes")
     assert printed_bundle(away) == own_ca(away)
 
 
 @LONG
-def test_login_and_the_chart_hand_out_both_cas(regions: Regions, tmp_path: Path) -> None:
-    home, away = regions.nodes
+def test_login_and_the_chart_hand_out_both_cas(standby: Regions, tmp_path: Path) -> None:
+    home, away = standby.nodes
     with ScriptedProvider(tmp_path) as provider:
         provider.add_person("dev", groups=["shop"])
         enable(home, provider)
@@ -95,7 +89,7 @@ def test_login_and_the_chart_hand_out_both_cas(regions: Regions, tmp_path: Path)
             laptop.home.mkdir()
         line = (home.endpoint, "--ca-fingerprint", sign_in_offer(home)["fingerprint"])
         laptops[0].login("dev", *line)
-        regions.region_command(home, "standby", "add", AWAY)
+        standby.region_command(home, "standby", "add", AWAY)
         for laptop, arguments in zip(laptops, ((), line)):
             laptop.login("dev", *arguments)
             assert Path(laptop.profile()["ca_bundle"]).read_text() == own_ca(home) + own_ca(away)
@@ -106,9 +100,9 @@ def test_login_and_the_chart_hand_out_both_cas(regions: Regions, tmp_path: Path)
 
 
 @LONG
-def test_login_keeps_the_other_region_and_says_how_to_change_it(regions: Regions, tmp_path: Path) -> None:
-    home = regions.home
-    regions.region_command(home, "standby", "add", AWAY)
+def test_login_keeps_the_other_region_and_says_how_to_change_it(standby: Regions, tmp_path: Path) -> None:
+    home = standby.home
+    standby.region_command(home, "standby", "add", AWAY)
     with ScriptedProvider(tmp_path) as provider:
         provider.add_person("dev", groups=["shop"])
         enable(home, provider)

@@ -9,9 +9,9 @@ import pytest
 from support.continuous import now
 from support.marks import LONG
 from support.operator import conclave
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions, share_accounts
 from support.snapshots import schedule, wait_until_shipped
-from support.standby import share_accounts, wait_for_value
+from support.standby import wait_for_value
 from support.undo import moment
 from support.waiting import wait_for
 

@@ -18,17 +18,11 @@ from support.notifications import running_receiver
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.sign_in import ScriptedProvider, enable
-from support.standby import signing_for, standby, wait_for_value  # noqa: F401
+from support.standby import signing_for, wait_for_value
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("replicas"), LONG]
 NAME = "secrets.example.org"
-
-
-@pytest.fixture
-def regions(standby: Regions) -> Regions:  # noqa: F811
-    standby.region_command(standby.home, "standby", "add", AWAY)
-    return standby
 
 
 def wait_for_warnings(node: Node, code: str, count: int = 1) -> Any:
@@ -129,7 +123,7 @@ def test_receivers_and_kms_data_are_warnings_and_steps_after_a_promotion(regions
         receiver.wait_for_event("finding.began", "region-unreachable")
 
 
-def test_a_promotion_without_a_rule_names_the_three_settings(standby: Regions) -> None:  # noqa: F811
+def test_a_promotion_without_a_rule_names_the_three_settings(standby: Regions) -> None:
     standby.create_replicated("db", "value")
     standby.home.kill()
     steps = standby.region_json(standby.away, "promote", "--from", HOME, "--accept-data-loss")["next_steps"]
@@ -166,7 +160,7 @@ def test_a_node_that_is_down_is_reported_as_unchecked(regions: Regions, tmp_path
         assert "node 3" in wait_for_warnings(asked, "standby-certificate-unchecked")[0]["text"]
 
 
-def test_the_steps_name_the_items_that_did_not_arrive(standby: Regions) -> None:  # noqa: F811
+def test_the_steps_name_the_items_that_did_not_arrive(standby: Regions) -> None:
     home, away = standby.nodes
     home.client(service="kms").create_alias(AliasName="alias/app", TargetKeyId=make_key(home))
     home.client().create_secret(Name="prod/db", SecretString="1", KmsKeyId="alias/app")

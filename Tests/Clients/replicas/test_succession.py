@@ -1,8 +1,5 @@
 """A paired region accepts one cluster at a time: never a copy, and a successor only once its original is silent."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -20,12 +17,7 @@ from support.node import ACCOUNT, Node
 from support.regions import AWAY, HOME, THIRD
 from support.release import previous_executable
 from support.standby import secret_value, wait_for_value
-from support.succession import (
-    Scene,
-    put,
-    refusal,
-    scene,  # noqa: F401
-)
+from support.succession import Scene, put, refusal
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")

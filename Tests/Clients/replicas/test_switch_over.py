@@ -21,8 +21,8 @@ from support.account_replicas import OTHER, Pair
 from support.marks import LONG
 from support.node import Node
 from support.operator import conclave
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions
-from support.standby import secret_value, share_accounts, standby, wait_for_value  # noqa: F401
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions, share_accounts
+from support.standby import secret_value, wait_for_value
 from support.switch_over import (
     add_rule,
     interrupt_switch_over,
@@ -50,7 +50,7 @@ def false_while_taken_over(condition: Callable[[], bool]) -> Callable[[], bool]:
     return check
 
 
-def test_a_switch_over_moves_the_primaries_and_the_home(standby: Regions) -> None:  # noqa: F811
+def test_a_switch_over_moves_the_primaries_and_the_home(standby: Regions) -> None:
     home = standby.home
     away = standby.away
     parameter = {"Name": "/prod/flag", "Value": "on", "Type": "String", "Overwrite": True}
@@ -74,7 +74,7 @@ def test_a_switch_over_moves_the_primaries_and_the_home(standby: Regions) -> Non
 
 
 @LONG
-def test_a_switch_over_is_refused_with_its_cause(standby: Regions) -> None:  # noqa: F811
+def test_a_switch_over_is_refused_with_its_cause(standby: Regions) -> None:
     home = standby.home
     away = standby.away
 
@@ -100,7 +100,7 @@ def test_a_switch_over_is_refused_with_its_cause(standby: Regions) -> None:  # n
 
 
 @LONG
-def test_an_unreachable_target_stops_no_write(standby: Regions) -> None:  # noqa: F811
+def test_an_unreachable_target_stops_no_write(standby: Regions) -> None:
     home = standby.home
     away = standby.away
     add_rule(standby, "prod/db")
@@ -121,7 +121,7 @@ def test_an_unreachable_target_stops_no_write(standby: Regions) -> None:  # noqa
 
 @LONG
 @pytest.mark.parametrize("survivor_is_source", [True, False])
-def test_promote_frees_the_survivor(standby: Regions, survivor_is_source: bool) -> None:  # noqa: F811
+def test_promote_frees_the_survivor(standby: Regions, survivor_is_source: bool) -> None:
     # More secrets than one batch of the handover holds. The test then checks a sample from both batches.
     names = [f"prod/{number}" for number in range(280)]
     add_rule(standby, *names)
@@ -152,7 +152,7 @@ def test_promote_frees_the_survivor(standby: Regions, survivor_is_source: bool) 
 
 
 @LONG
-def test_one_rejoin_covers_several_batches(standby: Regions) -> None:  # noqa: F811
+def test_one_rejoin_covers_several_batches(standby: Regions) -> None:
     names = [f"prod/{number}" for number in range(520)]
     add_rule(standby, *names)
     standby.region_command(standby.away, "promote", "--from", HOME, "--accept-data-loss")
@@ -196,7 +196,7 @@ def test_a_third_region_follows(tmp_path: Path) -> None:
 
 @LONG
 @pytest.mark.parametrize("progress_line", [None, "No new rotation", "Writes are stopped", "Handing over"])
-def test_a_restored_source_is_taken_over(standby: Regions, tmp_path: Path, progress_line: str | None) -> None:  # noqa: F811
+def test_a_restored_source_is_taken_over(standby: Regions, tmp_path: Path, progress_line: str | None) -> None:
     home = standby.home
     away = standby.away
     home.client(service="ssm").put_parameter(Name="/prod/flag", Value="0", Type="String")
@@ -241,7 +241,7 @@ def test_a_restored_source_is_taken_over(standby: Regions, tmp_path: Path, progr
 
 
 @LONG
-def test_a_source_restored_to_before_the_backfill_is_taken_over(standby: Regions, tmp_path: Path) -> None:  # noqa: F811
+def test_a_source_restored_to_before_the_backfill_is_taken_over(standby: Regions, tmp_path: Path) -> None:
     home = standby.home
     away = standby.away
     home.client(service="ssm").put_parameter(Name="/prod/flag", Value="0", Type="String")
@@ -265,7 +265,7 @@ def test_a_source_restored_to_before_the_backfill_is_taken_over(standby: Regions
 
 
 @LONG
-def test_a_restored_target_is_told_that_there_is_no_primary(standby: Regions, tmp_path: Path) -> None:  # noqa: F811
+def test_a_restored_target_is_told_that_there_is_no_primary(standby: Regions, tmp_path: Path) -> None:
     add_rule(standby, "prod/db")
     snapshot = save_snapshot(standby.away, tmp_path / "snapshot")
     assert switch_over(standby.home, standby.away).returncode == 0
@@ -280,7 +280,7 @@ def test_a_restored_target_is_told_that_there_is_no_primary(standby: Regions, tm
 
 @LONG
 @pytest.mark.parametrize("is_promoted", [False, True])
-def test_a_removed_rule_stays_removed(standby: Regions, is_promoted: bool) -> None:  # noqa: F811
+def test_a_removed_rule_stays_removed(standby: Regions, is_promoted: bool) -> None:
     home = standby.home
     away = standby.away
 
@@ -315,7 +315,7 @@ def test_a_removed_rule_stays_removed(standby: Regions, is_promoted: bool) -> No
 
 
 @LONG
-def test_a_rejoin_names_a_rule_that_the_new_primary_has_removed(standby: Regions) -> None:  # noqa: F811
+def test_a_rejoin_names_a_rule_that_the_new_primary_has_removed(standby: Regions) -> None:
     home = standby.home
     away = standby.away
 
@@ -341,7 +341,7 @@ def test_a_rejoin_names_a_rule_that_the_new_primary_has_removed(standby: Regions
 
 
 @LONG
-def test_fenced_parameters_do_not_keep_others_from_expiring(standby: Regions) -> None:  # noqa: F811
+def test_fenced_parameters_do_not_keep_others_from_expiring(standby: Regions) -> None:
     ssm = standby.home.client(service="ssm")
     add_rule(standby, "prod/db")
 
@@ -362,7 +362,7 @@ def test_fenced_parameters_do_not_keep_others_from_expiring(standby: Regions) ->
 
 
 @LONG
-def test_the_primary_of_a_cross_account_pair_stays(standby: Regions) -> None:  # noqa: F811
+def test_the_primary_of_a_cross_account_pair_stays(standby: Regions) -> None:
     home = standby.home
     key = json.loads(conclave("account", "create", OTHER, "--data-dir", home.data, "--format", "json").stdout)
     pair = Pair(home, {"AccessKeyId": key["access_key_id"], "SecretAccessKey": key["secret_access_key"]})
@@ -414,7 +414,7 @@ class Writer:
 
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("rounds", [3, pytest.param(10, marks=LONG)])
-def test_switch_overs_under_writes_and_faults_lose_nothing(standby: Regions, rounds: int) -> None:  # noqa: F811
+def test_switch_overs_under_writes_and_faults_lose_nothing(standby: Regions, rounds: int) -> None:
     writers = [Writer(standby, f"prod/{number}") for number in range(2)]
     for writer in writers:
         writer.write_parameter(standby.home)

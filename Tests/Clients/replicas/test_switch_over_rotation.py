@@ -14,7 +14,7 @@ from support.marks import LONG
 from support.node import Node
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.standby import secret_value, share_accounts, standby, wait_for_value  # noqa: F401
+from support.standby import secret_value
 from support.switch_over import (
     add_rule,
     save_snapshot,
@@ -32,7 +32,7 @@ def enable_rotation(node: Node, name: str, function: str) -> None:
     node.client().rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False)
 
 
-def test_a_running_rotation_finishes_and_the_next_runs_in_the_target(standby: Regions) -> None:  # noqa: F811
+def test_a_running_rotation_finishes_and_the_next_runs_in_the_target(standby: Regions) -> None:
     add_rule(standby, "prod/db", "prod/idle")
     function = register(standby.home, FunctionName="f")
     rules = {"ScheduleExpression": "rate(30 days)"}
@@ -56,7 +56,7 @@ def test_a_running_rotation_finishes_and_the_next_runs_in_the_target(standby: Re
 
 
 @LONG
-def test_taking_a_switch_over_back_keeps_the_rotation(standby: Regions) -> None:  # noqa: F811
+def test_taking_a_switch_over_back_keeps_the_rotation(standby: Regions) -> None:
     home = standby.home
     kms = home.client(service="kms")
     key = kms.create_key()["KeyMetadata"]["Arn"]
@@ -76,7 +76,7 @@ def test_taking_a_switch_over_back_keeps_the_rotation(standby: Regions) -> None:
 
 
 @LONG
-def test_failing_rotations_are_named(standby: Regions) -> None:  # noqa: F811
+def test_failing_rotations_are_named(standby: Regions) -> None:
     home = standby.home
     away = standby.away
     add_rule(standby, "prod/a", "prod/b")
@@ -108,7 +108,7 @@ def test_failing_rotations_are_named(standby: Regions) -> None:  # noqa: F811
 
 @LONG
 @pytest.mark.timeout(600)
-def test_every_function_arrives_before_its_rotation_moves(standby: Regions) -> None:  # noqa: F811
+def test_every_function_arrives_before_its_rotation_moves(standby: Regions) -> None:
     home = standby.home
     role = make_role(home)
     # More functions than one message lists. Without a rule, they are copied only once the switch-over has begun.
@@ -124,7 +124,7 @@ def test_every_function_arrives_before_its_rotation_moves(standby: Regions) -> N
 
 
 @LONG
-def test_an_unusable_function_of_an_ordinary_replica_aborts_the_switch_over(standby: Regions) -> None:  # noqa: F811
+def test_an_unusable_function_of_an_ordinary_replica_aborts_the_switch_over(standby: Regions) -> None:
     home = standby.home
     away = standby.away
 
@@ -153,7 +153,7 @@ def test_an_unusable_function_of_an_ordinary_replica_aborts_the_switch_over(stan
 
 
 @LONG
-def test_a_held_rotation_does_not_move(standby: Regions, tmp_path: Path) -> None:  # noqa: F811
+def test_a_held_rotation_does_not_move(standby: Regions, tmp_path: Path) -> None:
     home = standby.home
     add_rule(standby, "prod/other")
     home.client().create_secret(Name="prod/db")

@@ -19,6 +19,7 @@ from support.marks import LONG
 from support.node import ACCOUNT, Node, executable, new_name, plain_environment
 from support.operator import conclave, refusal
 from support.regions import AWAY, HOME, THIRD, Regions
+from support.running import running_regions
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")
@@ -28,17 +29,11 @@ EVERYWHERE = [{"Region": AWAY}, {"Region": THIRD}]
 
 @pytest.fixture(scope="module")
 def regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Regions]:
-    made = Regions(tmp_path_factory.mktemp("three"), (HOME, AWAY, THIRD))
-    try:
+    with running_regions(tmp_path_factory.mktemp("three"), (HOME, AWAY, THIRD)) as made:
         for node in made.nodes[1:]:
             made.region_command(node, "accounts", "follow", HOME)
             made.region_command(made.home, "accounts", "share", node.region)
         yield made
-    finally:
-        # Kill the nodes, because a graceful stop waits for the clients' keep-alive connections.
-        for node in made.nodes:
-            node.kill()
-        made.end()
 
 
 def wait_for_result(expected: object, look: Callable[..., object], *arguments: object) -> None:

@@ -14,9 +14,10 @@ from support.keys import outcome
 from support.marks import LONG
 from support.node import Node
 from support.operator import conclave
-from support.regions import AWAY, Regions
+from support.regions import AWAY, Regions, share_accounts
+from support.running import running_regions
 from support.snapshots import schedule, wait_until_shipped
-from support.standby import share_accounts, wait_for_value
+from support.standby import wait_for_value
 from support.standby_access import create_user
 from support.standby_rotation import promote, rotated_secret, wait_for_copies
 from support.switch_over import switch_over
@@ -31,18 +32,15 @@ EVERYTHING = {"Effect": "Allow", "Action": "*", "Resource": "*"}
 def regions(tmp_path: Path) -> Iterator[Regions]:
     """A primary and its standby, both audited and with a continuous backup."""
     (tmp_path / "backups").mkdir()
-    made = Regions(tmp_path, options=("--snapshot-directory", str(tmp_path / "backups"), "--audit", "true"))
-    try:
+    with running_regions(
+        tmp_path, options=("--snapshot-directory", str(tmp_path / "backups"), "--audit", "true")
+    ) as made:
         share_accounts(made)
         made.region_command(made.home, "standby", "add", AWAY)
         for node in made.nodes:
             schedule(node, "--every", "1d")
             wait_until_shipped(node)
         yield made
-    finally:
-        for node in made.nodes:
-            node.kill()
-        made.end()
 
 
 def switch(regions: Regions, source: Node, target: Node) -> None:

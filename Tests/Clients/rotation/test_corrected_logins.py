@@ -13,8 +13,9 @@ from support.database_program import run_program
 from support.databases import Database, MariaDB, MySQL, PostgreSQL, running_database
 from support.functions import STEPS
 from support.marks import IS_LONG, LONG
-from support.node import Node, new_value
+from support.node import new_value
 from support.relay import relay
+from support.running import running_node
 from support.stopped_rotation import SHAPES, WAYS_TO_WRITE, RotatedLogin
 from support.valkey import Servers
 from support.waiting import wait_for
@@ -45,12 +46,8 @@ def server(request, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def conclave(tmp_path_factory):
-    node = Node(tmp_path_factory.mktemp("corrected"))
-    try:
-        node.init()
-        yield node.start()
-    finally:
-        node.end()
+    with running_node(tmp_path_factory.mktemp("corrected")) as node:
+        yield node
 
 
 def strategies(server, shape="json"):

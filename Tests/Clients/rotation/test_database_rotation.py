@@ -27,6 +27,7 @@ from support.marks import LONG
 from support.node import Node, new_name, new_value
 from support.relay import relay
 from support.runner import running_runner
+from support.running import running_node
 from support.stopped_rotation import url_of
 from support.transcripts import check, checks_transcripts, steps
 from support.waiting import wait_for
@@ -57,13 +58,11 @@ def database(request: pytest.FixtureRequest) -> Iterator[Database]:
 @pytest.fixture(scope="module")
 def conclave(database: Database, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
     """A node, with a runner that trusts the database."""
-    node = Node(tmp_path_factory.mktemp("rotation"), options=WATCHED)
-    try:
-        node.init()
-        with running_runner(node.start(), node.directory, "--trust-file", database.authority.file):
-            yield node
-    finally:
-        node.end()
+    with (
+        running_node(tmp_path_factory.mktemp("rotation"), options=WATCHED) as node,
+        running_runner(node, node.directory, "--trust-file", database.authority.file),
+    ):
+        yield node
 
 
 class Secret:

@@ -18,6 +18,7 @@ from support.marks import LONG
 from support.node import Node
 from support.relay import relay
 from support.runner import running_runner
+from support.running import running_node
 from support.secret_cli import SecretCLI, current_value, make_folder
 from support.valkey import Servers
 
@@ -34,15 +35,11 @@ def database(request: pytest.FixtureRequest) -> Iterator[Database]:
 
 @pytest.fixture(scope="module")
 def conclave(database: Database, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
-    node = Node(tmp_path_factory.mktemp("in-place"))
-    try:
-        node.init()
-        with running_runner(
-            node.start(), node.directory, "--trust-file", database.authority.file, uses_test_python=False
-        ):
-            yield node
-    finally:
-        node.end()
+    with (
+        running_node(tmp_path_factory.mktemp("in-place")) as node,
+        running_runner(node, node.directory, "--trust-file", database.authority.file, uses_test_python=False),
+    ):
+        yield node
 
 
 class Folder:

@@ -1,7 +1,5 @@
 """Real programs keep logging in while the password in their imported .env file rotates in place."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import shlex
@@ -13,7 +11,7 @@ from support.certificates import Authority
 from support.databases import MariaDB, running_database
 from support.debian import unpack_packages
 from support.example import Application, example_application
-from support.exposure import current_value, known, offboard, provider, server  # noqa: F401
+from support.exposure import current_value, known, offboard
 from support.findings import status
 from support.grants import Person, put_grant
 from support.marks import LONG
@@ -79,8 +77,8 @@ def mariadb():
 
 
 @pytest.fixture
-def application(server, tmp_path):
-    started = Application(server, tmp_path / "home")
+def application(runner_server, tmp_path):
+    started = Application(runner_server, tmp_path / "home")
     yield started
     started.stop()
 
@@ -159,8 +157,8 @@ def assert_survives_rotations(application, provider, command, variable, users, e
 
 
 @pytest.mark.parametrize("as_json", [False, True], ids=["folder", "json-environment"])
-def test_example_application(server, provider, tmp_path, as_json):
-    with example_application(server, tmp_path / "home") as shop:
+def test_example_application(runner_server, provider, tmp_path, as_json):
+    with example_application(runner_server, tmp_path / "home") as shop:
         shop.terminal.run("cd docs/example && psql --quiet --file setup.sql")
         keeper = shop.database.administrator
         shop.database.sql(f"CREATE ROLE keeper LOGIN CREATEROLE PASSWORD '{keeper['password']}'")

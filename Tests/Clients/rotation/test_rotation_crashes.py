@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -18,14 +17,7 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("rotation")
 
-
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    made = Cluster(tmp_path_factory.mktemp("rotation"), options=["--short-schedules", "true"])
-    try:
-        yield made.start()
-    finally:
-        made.end()
+CLUSTER_OPTIONS = ("--short-schedules", "true")
 
 
 def kill_leader(cluster: Cluster) -> None:

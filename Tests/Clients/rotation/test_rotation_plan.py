@@ -1,8 +1,5 @@
 """The plan of a rotation: which login it finds, what it refuses, and what it reads. No database is needed."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -13,12 +10,7 @@ from support.audit import wait_for_records
 from support.functions import call, command
 from support.marks import LONG
 from support.node import new_name, new_value
-from support.secret_cli import (
-    cli,  # noqa: F401
-    deny,
-    granted_user,
-    make_folder,
-)
+from support.secret_cli import deny, granted_user, make_folder
 
 pytestmark = pytest.mark.about("rotation", "everyday")
 

@@ -7,22 +7,11 @@ from datetime import UTC, datetime
 
 import pytest
 
-from support.cluster import Cluster
 from support.functions import Invocation, call, raw_call, receive, register, rotation
 from support.marks import LONG
 from support.node import new_name, new_token, new_value
 
 pytestmark = pytest.mark.about("rotation")
-
-
-@pytest.fixture(scope="module")
-def three_nodes(tmp_path_factory):
-    cluster = Cluster(tmp_path_factory.mktemp("three"))
-    try:
-        cluster.start()
-        yield cluster
-    finally:
-        cluster.end()
 
 
 def new_secret(node):
@@ -99,8 +88,8 @@ def test_troubled_filter_lists_only_failing_rotations(node):
 
 
 @LONG
-def test_every_node_lists_the_runners_of_all_nodes(three_nodes):
-    first, second, third = three_nodes.nodes
+def test_every_node_lists_the_runners_of_all_nodes(cluster):
+    first, second, third = cluster.nodes
     assert call(third, "ListRunners") == {"Runners": [], "Complete": True}
     function = register(first)
     first.client().rotate_secret(SecretId=new_secret(first), RotationLambdaARN=function)
@@ -126,6 +115,6 @@ def test_every_node_lists_the_runners_of_all_nodes(three_nodes):
         each["MoreFunctions"] and len(each["Functions"]) == 30 for each in found["Runners"] if each["Name"] != "by-hand"
     )
 
-    follower = next(node for node in (first, second) if node is not three_nodes.leader())
+    follower = next(node for node in (first, second) if node is not cluster.leader())
     follower.kill()
     assert not call(third, "ListRunners")["Complete"]

@@ -19,6 +19,7 @@ from support.functions import command, register, rotation, wait_for_event
 from support.marks import LONG
 from support.node import MARKER, Node, executable, new_name, new_value
 from support.runner import running_runner
+from support.running import running_node
 from support.valkey import RIGHTS, Server, Servers, digest
 from support.waiting import wait_for
 
@@ -44,13 +45,11 @@ def server(servers: Servers) -> Server:
 
 @pytest.fixture(scope="module")
 def conclave(authority: Authority, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
-    node = Node(tmp_path_factory.mktemp("valkey"))
-    try:
-        node.init()
-        with running_runner(node.start(), node.directory, "--trust-file", authority.file):
-            yield node
-    finally:
-        node.end()
+    with (
+        running_node(tmp_path_factory.mktemp("valkey")) as node,
+        running_runner(node, node.directory, "--trust-file", authority.file),
+    ):
+        yield node
 
 
 class Secret:

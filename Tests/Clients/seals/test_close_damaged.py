@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 
 from harness.state_file import StateFile
-from support.cluster import Cluster
 from support.marks import LONG
 from support.node import executable
 from support.seals import WATCHED, wait_until
@@ -18,14 +17,7 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("seals")
 
-
-@pytest.fixture
-def three_nodes(tmp_path):
-    cluster = Cluster(tmp_path, options=WATCHED)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.end()
+CLUSTER_OPTIONS = WATCHED
 
 
 def has_socket(pid):
@@ -36,8 +28,8 @@ def has_socket(pid):
 
 @LONG
 @pytest.mark.parametrize("damaged_count", [1, 3])
-def test_close_reaches_every_node_while_the_members_cannot_be_read(three_nodes, damaged_count):
-    leader, others = three_nodes.leader_and_others()
+def test_close_reaches_every_node_while_the_members_cannot_be_read(own_cluster, damaged_count):
+    leader, others = own_cluster.leader_and_others()
     damaged = [leader, *others][:damaged_count]
     for node in damaged:
         node.pause()
@@ -55,5 +47,5 @@ def test_close_reaches_every_node_while_the_members_cannot_be_read(three_nodes, 
             node.resume()
         output, _ = command.communicate(timeout=60)
     assert (command.returncode, output.count("is closed")) == (0, 3), output
-    for node in three_nodes.nodes:
+    for node in own_cluster.nodes:
         wait_until(node, "closed")

@@ -14,7 +14,6 @@ import pytest
 
 from harness.network import free_ports
 from support.audit import records, wait_for_records
-from support.cluster import Cluster
 from support.keyring import Keys, memory
 from support.keys import make_key
 from support.marks import LONG
@@ -22,6 +21,7 @@ from support.metrics import metrics
 from support.node import Node, executable, new_value
 from support.operator import refusal
 from support.release import FIXTURES, unpack
+from support.running import running_cluster
 from support.seals import TPM, WATCHED, add_shares, open_node, operator, run, seals, stdout_of, wait_until
 from support.waiting import wait_for
 
@@ -58,12 +58,9 @@ def single_node(make_node):
 
 @pytest.fixture
 def three_nodes(tmp_path):
-    cluster = Cluster(tmp_path, options=WATCHED)
-    try:
-        store_secret(cluster.start().nodes[0])
+    with running_cluster(tmp_path, options=WATCHED) as cluster:
+        store_secret(cluster.nodes[0])
         yield cluster
-    finally:
-        cluster.end()
 
 
 def test_shares_entered_one_at_a_time_open_a_node(single_node, tmp_path):

@@ -63,15 +63,8 @@ def signer(node: Node, key: dict, service: str = "secretsmanager") -> Any:
 
 
 @pytest.fixture(scope="module")
-def regions(tmp_path_factory):
-    regions = Regions(tmp_path_factory.mktemp("expiry"))
-    yield regions
-    regions.end()
-
-
-@pytest.fixture(scope="module")
-def node(regions):
-    return regions.home
+def node(paired_regions):
+    return paired_regions.home
 
 
 @pytest.fixture(scope="module")
@@ -170,9 +163,9 @@ def test_rotation_import_and_restore_record_the_expiry(node, sm, store, name, tm
     assert expiry(node, f"{name}.back") == LATER + 1
 
 
-def test_replicas_have_the_expiry_date(regions, node, sm, name):
-    regions.create_replicated(name, certificate(LATER))
-    assert expiry(regions.away, name) == LATER
+def test_replicas_have_the_expiry_date(paired_regions, node, sm, name):
+    paired_regions.create_replicated(name, certificate(LATER))
+    assert expiry(paired_regions.away, name) == LATER
 
     other = new_account_root(node)
     primary = sm.create_secret(Name=new_name(), SecretString=certificate(LATER + 1))["ARN"]
@@ -236,10 +229,10 @@ def test_expiry_findings_are_raised_and_cleared(node, sm, store, issuer):
         findings.wait_for_no_finding(node, code, confidential=True)
 
 
-def test_long_list_of_findings_is_counted_after_a_restart(regions, node, store):
+def test_long_list_of_findings_is_counted_after_a_restart(paired_regions, node, store):
     arns = [store(certificate(NOW - (30 - number) * DAY)) for number in range(25)]
     node.stop()
-    regions.start(node)
+    paired_regions.start(node)
     wait_for(
         lambda: findings.finding_metric(node, "secret-expired") == 25, findings.SECONDS, "all to be counted", every=0.25
     )

@@ -6,7 +6,6 @@ from __future__ import annotations
 
 import pytest
 
-from support.cluster import Cluster
 from support.functions import policy
 from support.keys import allow_statement, user
 from support.node import new_token, new_value, with_options
@@ -18,15 +17,6 @@ ALLOWED = policy(
     {"Effect": "Allow", "Action": PUT, "Resource": "*", "Condition": {"Null": {"aws:ResourceTag/frozen": "true"}}}
 )
 DENIED = "AccessDeniedException"
-
-
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
-    made = Cluster(tmp_path_factory.mktemp("writers"))
-    try:
-        yield made.start()
-    finally:
-        made.end()
 
 
 class Writer:

@@ -23,6 +23,7 @@ from support.node import Node, new_name, new_value
 from support.operator import conclave
 from support.refusals import refusal
 from support.regions import AWAY, Regions
+from support.running import running_node
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("secretsmanager", "iam")
@@ -175,14 +176,12 @@ class Store:
 @pytest.fixture(scope="module")
 def store(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Store]:
     """Auditing is off, because its anchors would add Raft log entries."""
-    node = Node(tmp_path_factory.mktemp("node"), options=["--ops-listen", "127.0.0.1:0", "--audit", "false"])
-    try:
-        node.init()
-        secret_store = Store(node.start(), node.directory)
+    with running_node(
+        tmp_path_factory.mktemp("node"), options=["--ops-listen", "127.0.0.1:0", "--audit", "false"]
+    ) as node:
+        secret_store = Store(node, node.directory)
         secret_store.allow("GetResourcePolicy", "PutResourcePolicy")
         yield secret_store
-    finally:
-        node.end()
 
 
 def policy_for(store: Store, action: str) -> str:

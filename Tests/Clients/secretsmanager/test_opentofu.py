@@ -17,7 +17,6 @@ from support.node import REPOSITORY, executable, new_name, new_value
 from support.parameters import all_pages, get, new_path, put, tags
 from support.programs import conda
 from support.regions import ARRIVES_SECONDS, AWAY
-from support.standby import standby  # noqa: F401
 from support.standby_access import create_key
 from support.terraform_cli import terraform_for
 from support.waiting import wait_for
@@ -45,7 +44,7 @@ def test_typical_stack_applies_and_the_next_plan_is_empty(node, opentofu, tmp_pa
 
 
 @pytest.mark.about("replicas")
-def test_a_standby_rule_causes_no_drift_and_does_not_block_destroy(standby, opentofu, tmp_path):  # noqa: F811
+def test_a_standby_rule_causes_no_drift_and_does_not_block_destroy(standby, opentofu, tmp_path):
     def replica_counts():
         parameters = standby.away.client(service="ssm").describe_parameters()["Parameters"]
         return len(standby.away.client().list_secrets()["SecretList"]), len(parameters)

@@ -1,7 +1,5 @@
 """Browser sign-in failures: invalid links, invalid state, and a misbehaving provider."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
@@ -21,16 +19,7 @@ from support.sign_in import (
     SigningKey,
     sign_in,
 )
-from support.sign_in_flow import (  # noqa: F401
-    assert_refused,
-    browser,
-    cluster,
-    first_node,
-    login,
-    provider,
-    shared_provider,
-    with_query,
-)
+from support.sign_in_flow import assert_refused, with_query
 from support.sign_in_providers import json_reply
 from support.waiting import wait_for
 
@@ -77,11 +66,11 @@ def test_invalid_link_is_refused_without_a_redirect(
 
 
 def test_state_is_bound_to_the_browser_that_started_the_sign_in(
-    first_node: Node, provider: ScriptedProvider, browser: Browser, login: Login
+    first_node: Node, flow_provider: ScriptedProvider, browser: Browser, login: Login
 ) -> None:
     url = browser.callback_url(login.url(), "alice")
-    calls = provider.calls["/token"]
-    other = Browser(first_node, provider)
+    calls = flow_provider.calls["/token"]
+    other = Browser(first_node, flow_provider)
     assert_refused(other.request(url), 400, "another browser")
     other.request(login.url())
     assert_refused(other.request(url), 400, "another browser")
@@ -90,7 +79,7 @@ def test_state_is_bound_to_the_browser_that_started_the_sign_in(
         assert_refused(browser.request(with_query(url, state=wrong)), 400, "did not begin here")
     assert_refused(browser.request(f"{url}&code=second"), 400, "twice")
     assert_refused(browser.request(with_query(url, iss="https://other.invalid")), 400, "another provider")
-    assert provider.calls["/token"] == calls
+    assert flow_provider.calls["/token"] == calls
 
     page = browser.request(url)
     action, fields = page.form
@@ -147,21 +136,21 @@ def test_confirmation_page_does_not_show_a_code_from_the_url(first_node: Node, b
     ids=lambda value: value if isinstance(value, str) else "",
 )
 def test_invalid_id_token_is_refused(
-    provider: ScriptedProvider, browser: Browser, login: Login, claims: dict, words: str
+    flow_provider: ScriptedProvider, browser: Browser, login: Login, claims: dict, words: str
 ) -> None:
-    provider.claims = claims
+    flow_provider.claims = claims
     assert_refused(browser.request(browser.callback_url(login.url(), "alice")), 403, words)
 
 
-def test_many_groups_fit_into_the_form(first_node: Node, provider: ScriptedProvider) -> None:
-    provider.claims = {"groups": ["payments", *(f"{number:024}" for number in range(499))]}
-    assert sign_in(first_node, provider, "alice").renew().client("sts").get_caller_identity()
+def test_many_groups_fit_into_the_form(first_node: Node, flow_provider: ScriptedProvider) -> None:
+    flow_provider.claims = {"groups": ["payments", *(f"{number:024}" for number in range(499))]}
+    assert sign_in(first_node, flow_provider, "alice").renew().client("sts").get_caller_identity()
 
 
-def test_markup_in_a_name_is_escaped(provider: ScriptedProvider, browser: Browser, login: Login) -> None:
+def test_markup_in_a_name_is_escaped(flow_provider: ScriptedProvider, browser: Browser, login: Login) -> None:
     name = '"><script>alert(1)</script>'
     for groups, status in [(["payments"], 200), ([name], 403)]:
-        provider.add_person(name, groups=groups)
+        flow_provider.add_person(name, groups=groups)
         page = browser.request(browser.callback_url(login.url(state=name), name))
         assert page.status == status and "script_alert" in page.text and "script" not in [tag for tag, _ in page.tags]
 
@@ -179,34 +168,34 @@ def test_markup_in_a_name_is_escaped(provider: ScriptedProvider, browser: Browse
     ids=["garbage", "number", "long", "error", "redirect", "secret"],
 )
 def test_invalid_provider_response_is_refused(
-    provider: ScriptedProvider, browser: Browser, login: Login, reply: Any, words: str
+    flow_provider: ScriptedProvider, browser: Browser, login: Login, reply: Any, words: str
 ) -> None:
-    provider.faults["/token"] = lambda: reply
+    flow_provider.faults["/token"] = lambda: reply
     assert_refused(browser.request(browser.callback_url(login.url(), "alice")), 502, words)
-    assert provider.calls["/moved"] == 0
+    assert flow_provider.calls["/moved"] == 0
 
 
 def test_hung_provider_does_not_block_renewals(
-    first_node: Node, provider: ScriptedProvider, browser: Browser, login: Login
+    first_node: Node, flow_provider: ScriptedProvider, browser: Browser, login: Login
 ) -> None:
-    session = sign_in(first_node, provider, "alice")
-    calls = provider.calls["/token"]
-    provider.faults["/token"] = provider.hang
+    session = sign_in(first_node, flow_provider, "alice")
+    calls = flow_provider.calls["/token"]
+    flow_provider.faults["/token"] = flow_provider.hang
     with ThreadPoolExecutor() as pool:
         page = pool.submit(browser.request, browser.callback_url(login.url(), "alice"))
-        wait_for(lambda: provider.calls["/token"] > calls, 30, "the call to the provider")
+        wait_for(lambda: flow_provider.calls["/token"] > calls, 30, "the call to the provider")
         assert session.renew().client("sts").get_caller_identity()
         assert_refused(page.result(), 502, "does not answer")
-    wait_for(lambda: f"no answer from {provider.url}" in first_node.log.read_text(), 30, "the cause in the log")
+    wait_for(lambda: f"no answer from {flow_provider.url}" in first_node.log.read_text(), 30, "the cause in the log")
 
 
 def test_provider_key_rotation_during_sign_in_works_but_unpublished_keys_fail(
-    provider: ScriptedProvider, browser: Browser, login: Login
+    flow_provider: ScriptedProvider, browser: Browser, login: Login
 ) -> None:
     url = browser.callback_url(login.url(), "alice")
-    provider.key = SigningKey()
+    flow_provider.key = SigningKey()
     assert browser.request(url).roles
-    provider.signer = SigningKey()
+    flow_provider.signer = SigningKey()
     assert_refused(browser.request(browser.callback_url(login.url(), "alice")), 403, "does not publish")
-    provider.signer.id = provider.key.id
+    flow_provider.signer.id = flow_provider.key.id
     assert_refused(browser.request(browser.callback_url(login.url(), "alice")), 403, "wrong signature")

@@ -2,8 +2,6 @@
 never apply is reported as a finding.
 """
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import json
@@ -19,16 +17,7 @@ from support.keys import make_key, outcome
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.sign_in import enable, sign_in
-from support.sign_in_flow import (  # noqa: F401
-    add_person,
-    cluster,
-    create_role,
-    first_node,
-    provider,
-    role_page,
-    shared_provider,
-    trust_statement,
-)
+from support.sign_in_flow import add_person, create_role, role_page, trust_statement
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("signin", "explain")
@@ -191,56 +180,62 @@ def assert_deny_holds(
         ),
     ],
 )
-def test_deny_on_a_claim_applies(first_node, provider, operator, key, value, claims):
-    denied = add_person(provider, **{**COLLEAGUE, **claims})
-    colleague = add_person(provider, **COLLEAGUE)
-    assert_deny_holds(first_node, provider, {operator: {f"{provider.host}:{key}": value}}, denied, colleague)
+def test_deny_on_a_claim_applies(first_node, flow_provider, operator, key, value, claims):
+    denied = add_person(flow_provider, **{**COLLEAGUE, **claims})
+    colleague = add_person(flow_provider, **COLLEAGUE)
+    assert_deny_holds(first_node, flow_provider, {operator: {f"{flow_provider.host}:{key}": value}}, denied, colleague)
 
 
 @LONG
-def test_deny_on_the_subject_applies(first_node, provider):
-    denied, colleague = (add_person(provider, **COLLEAGUE) for _ in range(2))
-    assert_deny_holds(first_node, provider, {"StringEquals": {f"{provider.host}:sub": denied}}, denied, colleague)
-
-
-@LONG
-def test_deny_applies_to_a_group_sent_only_in_userinfo(first_node, provider):
-    denied, colleague = (add_person(provider, **COLLEAGUE) for _ in range(2))
-    condition = {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}}
-    assert_deny_holds(first_node, provider, condition, denied, colleague, userinfo={"groups": ["staff", "contractors"]})
-
-
-@LONG
-def test_deny_applies_to_a_group_from_a_nested_claim(first_node, provider):
-    denied, colleague = (add_person(provider, realm_access={"roles": [group]}) for group in ("contractors", "staff"))
-    enable(first_node, provider, "--groups-claim", "realm_access.roles")
-    try:
-        assert_deny_holds(
-            first_node,
-            provider,
-            {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}},
-            denied,
-            colleague,
-        )
-    finally:
-        enable(first_node, provider, *SETTINGS)
-
-
-@LONG
-def test_deny_on_mfa_age_applies(first_node, provider):
-    denied = add_person(provider, **COLLEAGUE, auth_time=int(time.time()) - 7200)
-    colleague = add_person(provider, **COLLEAGUE)
+def test_deny_on_the_subject_applies(first_node, flow_provider):
+    denied, colleague = (add_person(flow_provider, **COLLEAGUE) for _ in range(2))
     assert_deny_holds(
-        first_node, provider, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}}, denied, colleague
+        first_node, flow_provider, {"StringEquals": {f"{flow_provider.host}:sub": denied}}, denied, colleague
     )
 
 
 @LONG
-def test_mfa_age_increases_during_a_session(first_node, provider):
+def test_deny_applies_to_a_group_sent_only_in_userinfo(first_node, flow_provider):
+    denied, colleague = (add_person(flow_provider, **COLLEAGUE) for _ in range(2))
+    condition = {"ForAnyValue:StringEquals": {f"{flow_provider.host}:groups": "contractors"}}
+    assert_deny_holds(
+        first_node, flow_provider, condition, denied, colleague, userinfo={"groups": ["staff", "contractors"]}
+    )
+
+
+@LONG
+def test_deny_applies_to_a_group_from_a_nested_claim(first_node, flow_provider):
+    denied, colleague = (
+        add_person(flow_provider, realm_access={"roles": [group]}) for group in ("contractors", "staff")
+    )
+    enable(first_node, flow_provider, "--groups-claim", "realm_access.roles")
+    try:
+        assert_deny_holds(
+            first_node,
+            flow_provider,
+            {"ForAnyValue:StringEquals": {f"{flow_provider.host}:groups": "contractors"}},
+            denied,
+            colleague,
+        )
+    finally:
+        enable(first_node, flow_provider, *SETTINGS)
+
+
+@LONG
+def test_deny_on_mfa_age_applies(first_node, flow_provider):
+    denied = add_person(flow_provider, **COLLEAGUE, auth_time=int(time.time()) - 7200)
+    colleague = add_person(flow_provider, **COLLEAGUE)
+    assert_deny_holds(
+        first_node, flow_provider, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}}, denied, colleague
+    )
+
+
+@LONG
+def test_mfa_age_increases_during_a_session(first_node, flow_provider):
     arn = deny_in_secret(first_node, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}})
-    role = create_role(first_node, provider, CHAIN)
+    role = create_role(first_node, flow_provider, CHAIN)
     clients = session_clients(
-        first_node, provider, add_person(provider, **COLLEAGUE, auth_time=int(time.time()) - 3596), role
+        first_node, flow_provider, add_person(flow_provider, **COLLEAGUE, auth_time=int(time.time()) - 3596), role
     )
 
     def reads() -> set[str]:
@@ -250,11 +245,14 @@ def test_mfa_age_increases_during_a_session(first_node, provider):
     wait_for(lambda: reads() == {DENIED}, 15, "the Deny to apply", every=0.3)
 
 
-def test_deny_on_the_sign_in_key_blocks_only_signed_in_people(first_node, provider):
+def test_deny_on_the_sign_in_key_blocks_only_signed_in_people(first_node, flow_provider):
     arn = deny_in_secret(first_node, {"Bool": {"conclave:SignIn": "true"}})
     clients = [
         *session_clients(
-            first_node, provider, add_person(provider, **COLLEAGUE), create_role(first_node, provider, CHAIN)
+            first_node,
+            flow_provider,
+            add_person(flow_provider, **COLLEAGUE),
+            create_role(first_node, flow_provider, CHAIN),
         ),
         first_node.client(),
     ]
@@ -262,12 +260,12 @@ def test_deny_on_the_sign_in_key_blocks_only_signed_in_people(first_node, provid
 
 
 @LONG
-def test_batch_reads_and_explain_honour_a_deny_on_a_group(first_node, provider):
-    arn = deny_in_secret(first_node, {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}})
-    role = create_role(first_node, provider, CHAIN)
+def test_batch_reads_and_explain_honour_a_deny_on_a_group(first_node, flow_provider):
+    arn = deny_in_secret(first_node, {"ForAnyValue:StringEquals": {f"{flow_provider.host}:groups": "contractors"}})
+    role = create_role(first_node, flow_provider, CHAIN)
     for group, decision, count in [("staff", "allowed", 1), ("contractors", "explicit_deny", 0)]:
-        sub = add_person(provider, groups=[group])
-        for client in session_clients(first_node, provider, sub, role):
+        sub = add_person(flow_provider, groups=[group])
+        for client in session_clients(first_node, flow_provider, sub, role):
             assert len(client.batch_get_secret_value(SecretIdList=[arn])["SecretValues"]) == count
         done = run_admin(
             first_node, "access", "explain", "--principal", sub, "--action", "GetSecretValue", "--resource", arn
@@ -275,7 +273,7 @@ def test_batch_reads_and_explain_honour_a_deny_on_a_group(first_node, provider):
         assert json.loads(done.stdout)["decision"] == decision
 
 
-def test_a_deny_that_can_never_apply_is_a_finding_until_it_is_corrected(first_node, provider):
+def test_a_deny_that_can_never_apply_is_a_finding_until_it_is_corrected(first_node, flow_provider):
     def findings() -> dict[str, dict]:
         return {finding["subject"]: finding for finding in findings_with_code(first_node, NEVER_APPLIES)}
 
@@ -287,7 +285,9 @@ def test_a_deny_that_can_never_apply_is_a_finding_until_it_is_corrected(first_no
         UserName=user, PolicyName="deny", PolicyDocument=policy({**DENY_READ, "Sid": "InVpc", "Condition": in_vpc})
     )
     secret = deny_in_secret(first_node, {"ForAnyValue:StringEquals": {"other.example.org:groups": "contractors"}})
-    role = create_role(first_node, provider, trust_statement(provider, {"Bool": {"conclave:SignedIn": "true"}}, "Deny"))
+    role = create_role(
+        first_node, flow_provider, trust_statement(flow_provider, {"Bool": {"conclave:SignedIn": "true"}}, "Deny")
+    )
     key = make_key(
         first_node, {"Effect": "Deny", "Principal": "*", "Action": "kms:Decrypt", "Resource": "*", "Condition": in_vpc}
     )
@@ -309,9 +309,9 @@ def test_a_deny_that_can_never_apply_is_a_finding_until_it_is_corrected(first_no
 
 
 @LONG
-def test_deny_on_mfa_age_is_a_finding_while_mfa_is_not_configured(first_node, provider):
+def test_deny_on_mfa_age_is_a_finding_while_mfa_is_not_configured(first_node, flow_provider):
     arn = deny_in_secret(first_node, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}})
-    enable(first_node, provider)
+    enable(first_node, flow_provider)
     try:
         assert (
             "--mfa-amr"
@@ -320,5 +320,5 @@ def test_deny_on_mfa_age_is_a_finding_while_mfa_is_not_configured(first_node, pr
             ]
         )
     finally:
-        enable(first_node, provider, *SETTINGS)
+        enable(first_node, flow_provider, *SETTINGS)
     wait_for(lambda: not findings_with_code(first_node, NEVER_APPLIES, arn), 15, "the finding to end", every=0.3)

@@ -1,7 +1,5 @@
 """The sign-in flow from provider to credentials, as browsers and `aws login` run it, and `conclave sign-in check`."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import itertools
@@ -27,20 +25,7 @@ from support.sign_in import (
     enable,
     sign_in,
 )
-from support.sign_in_flow import (  # noqa: F401
-    ALICE,
-    assert_refused,
-    browser,
-    check,
-    cluster,
-    error_of,
-    first_node,
-    grant,
-    login,
-    provider,
-    restore_settings,
-    shared_provider,
-)
+from support.sign_in_flow import ALICE, assert_refused, check, error_of, grant
 
 pytestmark = pytest.mark.about("signin")
 
@@ -59,10 +44,10 @@ def test_the_profile_to_hand_out_lists_all_nodes(cluster: Cluster, first_node: N
 
 @pytest.mark.parametrize("client", [SAME_DEVICE, CROSS_DEVICE, CONSOLE])
 def test_each_step_may_reach_another_node(
-    cluster: Cluster, first_node: Node, provider: ScriptedProvider, client: str
+    cluster: Cluster, first_node: Node, flow_provider: ScriptedProvider, client: str
 ) -> None:
     round_robin = itertools.cycle(cluster.nodes)
-    browser = Browser(first_node, provider, balancer=lambda: next(round_robin))
+    browser = Browser(first_node, flow_provider, balancer=lambda: next(round_robin))
     login = Login(first_node, client)
     page = browser.role_page(login.url(), "alice")
     assert page.roles == [f"arn:aws:iam::{ACCOUNT}:role/{name}" for name in ("payments", "reports")]
@@ -145,22 +130,22 @@ def test_sign_in_works_with_a_third_party_provider(first_node: Node, tmp_path: A
 @pytest.mark.usefixtures("restore_settings")
 @pytest.mark.parametrize("method, flags", [("client_secret_post", []), ("none", ["--public-client"])])
 def test_client_secret_post_and_public_clients_work(
-    first_node: Node, provider: ScriptedProvider, method: str, flags: list
+    first_node: Node, flow_provider: ScriptedProvider, method: str, flags: list
 ) -> None:
-    provider.discovery = {"token_endpoint_auth_methods_supported": [method]}
-    enable(first_node, provider, *flags)
-    assert check(first_node)[0] == 0 and sign_in(first_node, provider, "alice").arn
+    flow_provider.discovery = {"token_endpoint_auth_methods_supported": [method]}
+    enable(first_node, flow_provider, *flags)
+    assert check(first_node)[0] == 0 and sign_in(first_node, flow_provider, "alice").arn
 
 
 @pytest.mark.usefixtures("restore_settings")
 def test_userinfo_adds_groups_only_for_the_same_subject(
-    first_node: Node, provider: ScriptedProvider, browser: Browser, login: Login
+    first_node: Node, flow_provider: ScriptedProvider, browser: Browser, login: Login
 ) -> None:
-    enable(first_node, provider, "--userinfo")
-    provider.claims = {"groups": None}
-    provider.userinfo = {"groups": ["admins"]}
-    assert "/admin/" in sign_in(first_node, provider, "alice").arn
-    provider.userinfo["sub"] = "bob"
+    enable(first_node, flow_provider, "--userinfo")
+    flow_provider.claims = {"groups": None}
+    flow_provider.userinfo = {"groups": ["admins"]}
+    assert "/admin/" in sign_in(first_node, flow_provider, "alice").arn
+    flow_provider.userinfo["sub"] = "bob"
     assert_refused(browser.request(browser.callback_url(login.url(), "alice")), 403, "not about the person")
 
 
@@ -174,20 +159,20 @@ def test_check_prints_the_redirect_url(first_node: Node) -> None:
 
 
 @pytest.mark.usefixtures("restore_settings")
-def test_check_reports_misconfiguration(first_node: Node, provider: ScriptedProvider, tmp_path: Any) -> None:
+def test_check_reports_misconfiguration(first_node: Node, flow_provider: ScriptedProvider, tmp_path: Any) -> None:
     for discovery, words in [
-        ({"issuer": f"{provider.url}/"}, "exactly that as --issuer"),
-        ({"token_endpoint": f"https://localhost:{provider.server_port}/token"}, "--allow-host"),
+        ({"issuer": f"{flow_provider.url}/"}, "exactly that as --issuer"),
+        ({"token_endpoint": f"https://localhost:{flow_provider.server_port}/token"}, "--allow-host"),
         ({"authorization_endpoint": "javascript:alert(1)"}, "authorization_endpoint"),
         ({"code_challenge_methods_supported": ["plain"]}, "S256"),
-        ({"jwks_uri": f"{provider.url}/none"}, "404"),
+        ({"jwks_uri": f"{flow_provider.url}/none"}, "404"),
     ]:
-        provider.discovery = discovery
+        flow_provider.discovery = discovery
         status, checks = check(first_node)
         assert status == 1 and words in checks["discovery", "failed"], checks
-    provider.discovery = {"scopes_supported": ["openid", "email"]}
+    flow_provider.discovery = {"scopes_supported": ["openid", "email"]}
     (tmp_path / "secret").write_text("wrong")
-    enable(first_node, provider, "--client-secret-file", tmp_path / "secret")
+    enable(first_node, flow_provider, "--client-secret-file", tmp_path / "secret")
     status, checks = check(first_node)
     assert (
         status == 1
@@ -198,15 +183,15 @@ def test_check_reports_misconfiguration(first_node: Node, provider: ScriptedProv
 
 @pytest.mark.usefixtures("restore_settings")
 def test_changing_or_disabling_sign_in_ends_sessions(
-    first_node: Node, provider: ScriptedProvider, browser: Browser, login: Login
+    first_node: Node, flow_provider: ScriptedProvider, browser: Browser, login: Login
 ) -> None:
     def described() -> dict:
         return json.loads(browser.request(f"{first_node.endpoint}/v1/sign-in").body)
 
-    assert described() == {"enabled": True, "publicUrl": first_node.endpoint, "provider": provider.host}
-    session = sign_in(first_node, provider, "alice")
+    assert described() == {"enabled": True, "publicUrl": first_node.endpoint, "provider": flow_provider.host}
+    session = sign_in(first_node, flow_provider, "alice")
     url = browser.callback_url(login.url(), "alice")
-    enable(first_node, provider, "--client-id", "another", "--force")
+    enable(first_node, flow_provider, "--client-id", "another", "--force")
     assert_refused(browser.request(url), 400, "did not begin here")
     assert admin_json(first_node, "sign-in", "sessions")[0]["sessions"] == []
     admin_json(first_node, "sign-in", "disable")
@@ -220,11 +205,11 @@ def test_changing_or_disabling_sign_in_ends_sessions(
 
 
 def test_sign_in_survives_losing_the_leader(
-    cluster: Cluster, first_node: Node, provider: ScriptedProvider, login: Login
+    cluster: Cluster, first_node: Node, flow_provider: ScriptedProvider, login: Login
 ) -> None:
     leader, others = cluster.leader_and_others()
     serving = [leader]
-    browser = Browser(first_node, provider, balancer=lambda: serving[0])
+    browser = Browser(first_node, flow_provider, balancer=lambda: serving[0])
     page = browser.role_page(login.url(), "alice")
     leader.kill()
     serving[0] = others[0]

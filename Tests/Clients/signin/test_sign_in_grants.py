@@ -1,8 +1,5 @@
 """Enabling sign-in, and which roles a person may sign in to."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -24,21 +21,15 @@ from support.node import ACCOUNT, REPOSITORY, Node, executable, new_name
 from support.operator import conclave, refusal
 from support.release import previous_executable
 from support.sign_in import Browser, Login, Refused, ScriptedProvider, enable, sign_in
-from support.sign_in_roles import (  # noqa: F401
-    administer,
-    cluster,
-    first_node,
-    grant,
-    new_person,
-    new_session,
-    provider,
-    set_trust,
-    trust_policy,
-    try_renew,
-)
+from support.sign_in_roles import administer, grant, new_person, new_session, set_trust, trust_policy, try_renew
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("signin")
+
+
+@pytest.fixture(scope="module")
+def cluster(mfa_cluster):
+    return mfa_cluster
 
 
 def offered_roles(node: Node, provider: ScriptedProvider, sub: str) -> list[str]:

@@ -1,7 +1,5 @@
 """`sign-in end`, `audit search` and `access explain` find a person by any name that the provider sent."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import json
@@ -17,7 +15,7 @@ from support.marks import LONG, long_cases
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave, refusal
 from support.sign_in import Browser, Login, Refused, ScriptedProvider, enable, sign_in
-from support.sign_in_flow import add_person, cluster, create_role, error_of, first_node, provider, shared_provider  # noqa: F401
+from support.sign_in_flow import add_person, create_role, error_of
 
 pytestmark = pytest.mark.about("signin", "explain", "audit")
 
@@ -36,10 +34,10 @@ def secret_name(cluster) -> str:
 
 
 @pytest.fixture
-def name_claim(first_node, provider):
+def name_claim(first_node, flow_provider):
     """Sets --name-claim for one test."""
-    yield lambda claim: enable(first_node, provider, "--name-claim", claim)
-    enable(first_node, provider)
+    yield lambda claim: enable(first_node, flow_provider, "--name-claim", claim)
+    enable(first_node, flow_provider)
 
 
 def explain(node: Node, name: str, secret: str):
@@ -72,10 +70,10 @@ def assert_found_and_ended(node: Node, provider: ScriptedProvider, role: str, se
     "name", ["sean.o'brien@example.org", *long_cases("jürgen@example.org", "guest_x.com#EXT#@example.org", "Ann Lee")]
 )
 def test_person_is_found_by_a_name_that_is_invalid_as_a_session_name(
-    first_node, provider, role, secret_name, name_claim, name
+    first_node, flow_provider, role, secret_name, name_claim, name
 ):
     name_claim("preferred_username")
-    assert_found_and_ended(first_node, provider, role, secret_name, name, preferred_username=name)
+    assert_found_and_ended(first_node, flow_provider, role, secret_name, name, preferred_username=name)
 
 
 @pytest.mark.parametrize(
@@ -92,19 +90,21 @@ def test_person_is_found_by_a_name_that_is_invalid_as_a_session_name(
     ],
     ids=["no email_verified", "apostrophe", "unverified", "upn"],
 )
-def test_person_is_found_by_a_name_other_than_the_session_name(first_node, provider, role, secret_name, name, claims):
-    assert_found_and_ended(first_node, provider, role, secret_name, name, **claims)
+def test_person_is_found_by_a_name_other_than_the_session_name(
+    first_node, flow_provider, role, secret_name, name, claims
+):
+    assert_found_and_ended(first_node, flow_provider, role, secret_name, name, **claims)
 
 
-def test_unverified_email_cannot_impersonate_a_colleague(first_node, provider, role, secret_name, name_claim):
+def test_unverified_email_cannot_impersonate_a_colleague(first_node, flow_provider, role, secret_name, name_claim):
     name_claim("email")
     address = "carol@example.org"
-    subs = [add_person(provider, email=address, email_verified=is_verified) for is_verified in (True, False)]
-    carol, other = (sign_in(first_node, provider, sub, role) for sub in subs)
+    subs = [add_person(flow_provider, email=address, email_verified=is_verified) for is_verified in (True, False)]
+    carol, other = (sign_in(first_node, flow_provider, sub, role) for sub in subs)
     assert carol.arn.endswith(f"/{address}") and other.arn != carol.arn
     guarded = first_node.client().create_secret(Name=new_name(), SecretString="x")["Name"]
     deny = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
-    for key in ("aws:SourceIdentity", f"{provider.host}:email"):
+    for key in ("aws:SourceIdentity", f"{flow_provider.host}:email"):
         first_node.client().put_resource_policy(
             SecretId=guarded, ResourcePolicy=policy({**deny, "Condition": {"StringNotEquals": {key: address}}})
         )
@@ -117,19 +117,19 @@ def test_unverified_email_cannot_impersonate_a_colleague(first_node, provider, r
 
 
 @LONG
-def test_explain_asks_for_a_subject_if_two_people_have_the_name(first_node, provider, role, secret_name):
-    subs = [add_person(provider, name="Kim Park") for _ in range(2)]
+def test_explain_asks_for_a_subject_if_two_people_have_the_name(first_node, flow_provider, role, secret_name):
+    subs = [add_person(flow_provider, name="Kim Park") for _ in range(2)]
     for sub in subs:
-        sign_in(first_node, provider, sub, role)
+        sign_in(first_node, flow_provider, sub, role)
     message = refusal(explain(first_node, "Kim Park", secret_name))
     assert "2 people" in message and all(sub in message for sub in subs)
     assert json.loads(explain(first_node, subs[0], secret_name).stdout)["decision"] == "allowed"
 
 
-def test_remote_end_revokes_sessions_and_warns_if_none_match(first_node, provider, role):
+def test_remote_end_revokes_sessions_and_warns_if_none_match(first_node, flow_provider, role):
     address = "gus@example.org"
     laptop = first_node.client_environment()
-    login = sign_in(first_node, provider, add_person(provider, email=address), role)
+    login = sign_in(first_node, flow_provider, add_person(flow_provider, email=address), role)
     missed = conclave("sign-in", "end", "gus@exmple.org", **laptop)
     assert (
         missed.returncode == 0
@@ -155,8 +155,8 @@ def test_remote_end_revokes_sessions_and_warns_if_none_match(first_node, provide
 
 
 @LONG
-def test_remote_end_needs_permission_and_ends_all_people_with_the_name(first_node, provider, role):
-    logins = [sign_in(first_node, provider, add_person(provider, name="Lee Chen"), role) for _ in range(2)]
+def test_remote_end_needs_permission_and_ends_all_people_with_the_name(first_node, flow_provider, role):
+    logins = [sign_in(first_node, flow_provider, add_person(flow_provider, name="Lee Chen"), role) for _ in range(2)]
     iam = first_node.client(service="iam")
     user = new_name("user-")
     iam.create_user(UserName=user)
@@ -176,17 +176,17 @@ def test_remote_end_needs_permission_and_ends_all_people_with_the_name(first_nod
     assert {outcome(login.client().list_secrets) for login in logins} == {REVOKED}
 
 
-def test_end_by_unverified_email_also_cancels_a_pending_role_choice(first_node, provider, role):
-    browser = Browser(first_node, provider)
-    page = browser.role_page(Login(first_node).url(), add_person(provider, email="hal@example.org"))
+def test_end_by_unverified_email_also_cancels_a_pending_role_choice(first_node, flow_provider, role):
+    browser = Browser(first_node, flow_provider)
+    page = browser.role_page(Login(first_node).url(), add_person(flow_provider, email="hal@example.org"))
     admin_json(first_node, "sign-in", "end", "hal@example.org")
     with pytest.raises(Refused, match="Sign in again"):
         browser.choose(page, role)
 
 
-def test_explain_shell_quotes_the_email_in_its_suggested_command(first_node, provider, role):
+def test_explain_shell_quotes_the_email_in_its_suggested_command(first_node, flow_provider, role):
     address = "x`id`$home|y@example.org"
-    sign_in(first_node, provider, add_person(provider, email=address, email_verified=True), role)
+    sign_in(first_node, flow_provider, add_person(flow_provider, email=address, email_verified=True), role)
     done = run_admin(
         first_node, "access", "explain", "--principal", address, "--action", "SignIn", "--resource", "admin"
     )
@@ -194,10 +194,10 @@ def test_explain_shell_quotes_the_email_in_its_suggested_command(first_node, pro
     assert f"--email {shlex.quote(address)}" in advice and ACCOUNT in advice
 
 
-def test_end_advises_an_offboarding_that_works_for_an_unverified_address(first_node, provider, role):
+def test_end_advises_an_offboarding_that_works_for_an_unverified_address(first_node, flow_provider, role):
     address = "unverified@example.org"
     laptop = first_node.client_environment()
-    sign_in(first_node, provider, add_person(provider, email=address, email_verified=False), role)
+    sign_in(first_node, flow_provider, add_person(flow_provider, email=address, email_verified=False), role)
     advice = conclave("sign-in", "end", address, **laptop).stderr.splitlines()[0].split("run: conclave ")[1]
     done = conclave(*shlex.split(advice), "--dry-run", **laptop)
     assert done.returncode == 0, done.stderr

@@ -1,8 +1,5 @@
 """The sessions of people who signed in: their audit records, and how they end."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -20,23 +17,17 @@ from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.sign_in import Browser, Login, Refused, enable, sign_in
-from support.sign_in_roles import (  # noqa: F401
-    EVERYTHING,
-    cluster,
-    first_node,
-    grant,
-    new_person,
-    new_session,
-    provider,
-    set_trust,
-    trust_policy,
-    try_renew,
-)
+from support.sign_in_roles import EVERYTHING, grant, new_person, new_session, set_trust, trust_policy, try_renew
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("signin")
 
 REVOKED = "UnrecognizedClientException"
+
+
+@pytest.fixture(scope="module")
+def cluster(mfa_cluster):
+    return mfa_cluster
 
 
 def sessions(node: Node, *arguments: str) -> list[dict]:

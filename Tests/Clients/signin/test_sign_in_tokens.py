@@ -1,7 +1,5 @@
 """Codes, DPoP proofs and renewals at the token endpoint; rate limits on unauthenticated requests; and audit records."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
 from __future__ import annotations
 
 import json
@@ -30,21 +28,7 @@ from support.sign_in import (
     send,
     sign_in,
 )
-from support.sign_in_flow import (  # noqa: F401
-    ADDRESSES,
-    assert_refused,
-    browser,
-    cluster,
-    code,
-    error_of,
-    first_node,
-    grant,
-    last_index,
-    login,
-    provider,
-    shared_provider,
-    with_query,
-)
+from support.sign_in_flow import ADDRESSES, assert_refused, error_of, grant, last_index, with_query
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("signin")
@@ -131,14 +115,14 @@ def test_role_page_can_be_redeemed_only_once(browser: Browser, login: Login) -> 
 
 
 @pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
-def test_code_role_page_state_and_session_all_expire(make_node: Any, provider: ScriptedProvider) -> None:
+def test_code_role_page_state_and_session_all_expire(make_node: Any, flow_provider: ScriptedProvider) -> None:
     node = make_node()
     clock = Clock(node.directory / "clock")
-    enable(node.start(environment=clock.environment(), through=["env"]), provider)
+    enable(node.start(environment=clock.environment(), through=["env"]), flow_provider)
     grant(node, "payments", "payments")
-    browser = Browser(node, provider)
+    browser = Browser(node, flow_provider)
     login = Login(node)
-    session = sign_in(node, provider, "alice")
+    session = sign_in(node, flow_provider, "alice")
     code = login.code_of(browser.choose(browser.role_page(login.url(), "alice")))
     page = browser.role_page(login.url(), "alice")
     callback = browser.callback_url(login.url(), "alice")
@@ -169,22 +153,22 @@ def test_code_role_page_state_and_session_all_expire(make_node: Any, provider: S
 
 @LONG
 def test_failed_sign_ins_store_nothing_and_block_nobody(
-    cluster: Cluster, first_node: Node, provider: ScriptedProvider, browser: Browser
+    cluster: Cluster, first_node: Node, flow_provider: ScriptedProvider, browser: Browser
 ) -> None:
     assert browser.role_page(Login(first_node).url(), "alice").roles
-    attacker = Browser(first_node, provider, source=browser.source)
+    attacker = Browser(first_node, flow_provider, source=browser.source)
     url = with_query(attacker.callback_url(Login(first_node).url(), "nobody"), code="invented")
-    calls = sum(provider.calls.values())
+    calls = sum(flow_provider.calls.values())
     began = time.monotonic()
     index = last_index(cluster)
     statuses = [attacker.request(url).status for _ in range(60)]
     seconds = time.monotonic() - began
-    assert set(statuses) == {400, 429} and sum(provider.calls.values()) - calls <= 11 + seconds
+    assert set(statuses) == {400, 429} and sum(flow_provider.calls.values()) - calls <= 11 + seconds
     # The log may still grow a little, because the audit trail periodically writes anchors to it.
     assert last_index(cluster) - index <= 3 + 3 * seconds
 
     # Neither a new browser at another address nor a known browser at the attacker's address is throttled.
-    for other in [Browser(first_node, provider, source=next(ADDRESSES)), browser]:
+    for other in [Browser(first_node, flow_provider, source=next(ADDRESSES)), browser]:
         for _ in range(12):
             attacker.request(url)
             assert other.role_page(Login(first_node).url(), "alice").roles
@@ -192,11 +176,11 @@ def test_failed_sign_ins_store_nothing_and_block_nobody(
 
 
 def test_sign_ins_and_refusals_are_audited_without_tokens(
-    cluster: Cluster, first_node: Node, provider: ScriptedProvider, browser: Browser
+    cluster: Cluster, first_node: Node, flow_provider: ScriptedProvider, browser: Browser
 ) -> None:
     name = new_name("p-")[:20]
     login = Login(first_node)
-    provider.add_person(name, groups=["payments"])
+    flow_provider.add_person(name, groups=["payments"])
     code = login.code_of(browser.choose(browser.role_page(login.url(), name)))
     error_of(login.redeem, code, codeVerifier="v" * 43)
     login.redeem(code).renew()
@@ -222,9 +206,9 @@ def test_sign_ins_and_refusals_are_audited_without_tokens(
         code,
         login.verifier,
         login.answer["refreshToken"],
-        provider.client_secret,
+        flow_provider.client_secret,
         *browser.cookies.values(),
-        *provider.issued,
+        *flow_provider.issued,
     ]
     assert not any(
         secret in kept

@@ -1,8 +1,5 @@
 """Grants to teams and people: they add up, need no role, and are decided by the one authorizer."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -11,7 +8,7 @@ import time
 import pytest
 
 from support.functions import policy
-from support.grants import DENIED, ROLE, Person, access, call, new_folder, node_with_sign_in, put_grant
+from support.grants import DENIED, ROLE, Person, access, call, new_folder, put_grant
 from support.identities import client_with_credentials
 from support.keys import new_account_root, outcome, user
 from support.marks import LONG
@@ -20,16 +17,15 @@ from support.operator import conclave, refusal
 from support.regions import ARRIVES_SECONDS, AWAY, Regions
 from support.release import previous_executable
 from support.sign_in import CONSOLE, Browser, Login, Refused, ScriptedProvider, enable
-from support.sign_in_roles import administer, provider  # noqa: F401
+from support.sign_in_roles import administer
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("signin", "explain")
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory, provider):
-    with node_with_sign_in(tmp_path_factory.mktemp("grants"), provider) as made:
-        yield made
+def node(sign_in_node):
+    return sign_in_node
 
 
 @pytest.fixture

@@ -12,14 +12,11 @@ import stat
 import subprocess
 import threading
 import time
-from collections.abc import Iterator
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any
 from urllib.parse import parse_qs
-
-import pytest
 
 from support.certificates import Authority
 from support.node import executable, plain_environment
@@ -213,50 +210,6 @@ class Agent:
         return (self.credentials() or {}).get("AccessKeyId", "")
 
 
-@pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[FakeCluster]:
-    folder = tmp_path / "cluster"
-    folder.mkdir()
-    made = FakeCluster(folder)
-    yield made
-    made.end()
-
-
-@pytest.fixture
-def start(tmp_path: Path) -> Iterator[Callable[..., Agent]]:
-    """Yields start(environment, *options), which returns an agent that has its first credentials.
-
-    On teardown, asserts that no log contains a secret.
-    """
-    made: list[Agent] = []
-
-    def start(environment: dict, *options: str) -> Agent:
-        agent = Agent(tmp_path, environment, *options)
-        made.append(agent)
-        wait_for(agent.credentials, 60, "the first credentials")
-        return agent
-
-    yield start
-    for agent in made:
-        agent.process.kill()
-        agent.process.wait()
-        log = agent.log.read_text()
-        assert "s3cr3t" not in log and "t0k3n" not in log and "pl41n" not in log
-
-
-@pytest.fixture
-def pod(cluster: FakeCluster, tmp_path: Path) -> dict:
-    """The environment that a platform gives a container with a web identity."""
-    token = tmp_path / "identity"
-    token.write_text("a.b.c\n")
-    return {
-        **cluster.environment,
-        "AWS_ROLE_ARN": ROLE,
-        "AWS_WEB_IDENTITY_TOKEN_FILE": str(token),
-        "AWS_ROLE_SESSION_NAME": "pod-1",
-    }
-
-
 def put(cluster: FakeCluster, name: str, value: str) -> None:
     cluster.values[name, "AWSCURRENT"] = {"SecretString": value}
 
@@ -293,9 +246,3 @@ def startup_error(environment: dict, folder: Path, *options: object, before: tup
 
 def mode(path: Path) -> int:
     return stat.S_IMODE(path.stat().st_mode)
-
-
-@pytest.fixture
-def sample_secrets(cluster: FakeCluster) -> None:
-    put(cluster, "x", "pl41n-x")
-    put(cluster, "y", "pl41n-y")

@@ -5,17 +5,14 @@ from __future__ import annotations
 import json
 
 from support.audit import AUDITED
-from support.cluster import Cluster
 from support.metrics import metrics
+from support.running import running_cluster
 from support.waiting import wait_for
 
 
 def audited_cluster(folder, count, *options):
-    cluster = Cluster(folder, options=[*AUDITED, *options])
-    try:
-        yield cluster.start(count)
-    finally:
-        cluster.end()
+    with running_cluster(folder, count, options=[*AUDITED, *options]) as cluster:
+        yield cluster
 
 
 def copy_folders(cluster, node):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from contextlib import contextmanager
 
 from botocore.exceptions import ClientError
 
@@ -10,6 +11,7 @@ from .ci_jobs import CLAIMS
 from .grants import access
 from .node import ACCOUNT, new_name, new_value
 from .operator import conclave
+from .running import running_node
 
 SECRET = "prod/shop/DB_PASSWORD"
 VALUE = new_value()
@@ -80,3 +82,12 @@ class Repository:
     def rows(self):
         grants = json.loads(access(self.node, "list", "--format", "json").stdout)["grants"]
         return [row for row in grants if self.role in (row.get("role"), row["name"])]
+
+
+@contextmanager
+def node_with_issuer(folder, issuer, **options):
+    """Runs a node that has SECRET, and may fetch the issuer's keys."""
+    with running_node(folder, **options) as node:
+        node.client().create_secret(Name=SECRET, SecretString=VALUE)
+        allow_issuer(node, issuer)
+        yield node

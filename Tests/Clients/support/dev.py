@@ -7,10 +7,7 @@ import shlex
 import signal
 import subprocess
 import sys
-from collections.abc import Callable, Iterator
 from pathlib import Path
-
-import pytest
 
 from support.node import START_SECONDS, STOP_SECONDS, executable, plain_environment
 from support.waiting import wait_for
@@ -78,21 +75,6 @@ class Dev:
         if self.process.poll() is None:
             self.process.send_signal(how)
         return self.process.wait(STOP_SECONDS)
-
-
-@pytest.fixture
-def dev(tmp_path: Path) -> Iterator[Callable[..., Dev]]:
-    started: list = []
-
-    def start(*arguments: object, **environment: str) -> Dev:
-        scratch = tmp_path / f"dev-{len(started)}"
-        scratch.mkdir()
-        started.append(Dev(scratch, *arguments, **environment))
-        return started[-1]
-
-    yield start
-    for one in started:
-        one.end()
 
 
 def is_running(pid: int) -> bool:

@@ -1,49 +1,15 @@
-"""Runs offboard and `find-value`, and provides a node with sign-in, a runner and secrets that it can rotate."""
+"""Runs offboard and `find-value`, and creates secrets that a runner can rotate."""
 
 from __future__ import annotations
 
 import json
 import subprocess
-from collections.abc import Iterator
 from typing import Any
 
-import pytest
-
-from support.audit import AUDITED
-from support.databases import Database, Login, PostgreSQL, running_database
+from support.databases import Database, Login
 from support.functions import command, policy, wait_for_event
 from support.grants import Person, put_grant
-from support.keys import SHORT
 from support.node import ACCOUNT, Node, executable, new_name, plain_environment
-from support.runner import running_runner
-from support.sign_in import ScriptedProvider, enable
-
-
-@pytest.fixture(scope="module")
-def provider(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScriptedProvider]:
-    with ScriptedProvider(tmp_path_factory.mktemp("provider")) as made:
-        yield made
-
-
-@pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory, provider: ScriptedProvider) -> Iterator[Node]:
-    node = Node(tmp_path_factory.mktemp("exposure"), options=(*AUDITED, *SHORT))
-    try:
-        node.init()
-        enable(node.start(), provider)
-        with running_runner(node, node.directory):
-            yield node
-    finally:
-        node.end()
-
-
-@pytest.fixture(scope="module")
-def database() -> Iterator[Database]:
-    """PostgreSQL without TLS, since the shared runner does not trust its CA."""
-    with running_database(PostgreSQL) as started:
-        started.stop()
-        started.start(tls=False)
-        yield started
 
 
 def enable_rotation(node: Node, secret: str, kind: str = "generated", *options: str) -> None:

@@ -14,6 +14,7 @@ from support.identities import client_with_credentials, document
 from support.keys import outcome
 from support.node import Node, new_name, new_value
 from support.operator import conclave
+from support.running import running_node
 from support.sign_in import ScriptedProvider, enable, sign_in
 from support.signing import Signer
 
@@ -23,13 +24,9 @@ DENIED = "AccessDeniedException"
 
 @contextmanager
 def node_with_sign_in(folder: Path, provider: ScriptedProvider) -> Iterator[Node]:
-    node = Node(folder, options=AUDITED)
-    try:
-        node.init()
-        enable(node.start(), provider, "--mfa-amr", "otp")
+    with running_node(folder, options=AUDITED) as node:
+        enable(node, provider, "--mfa-amr", "otp")
         yield node
-    finally:
-        node.end()
 
 
 def access(node: Node, *arguments: object) -> subprocess.CompletedProcess:

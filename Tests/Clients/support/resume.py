@@ -13,24 +13,20 @@ import pytest
 from support.copies import command_output
 from support.findings import warnings
 from support.node import Node
-from support.regions import ARRIVES_SECONDS, Regions
-from support.standby import secret_value, share_accounts
+from support.regions import ARRIVES_SECONDS, Regions, share_accounts
+from support.running import running_regions
+from support.standby import secret_value
 from support.waiting import wait_for
 
 
 @contextmanager
 def standbys(directory: Path, **options: Any) -> Iterator[Regions]:
     """Regions of which all but the first are its standbys."""
-    regions = Regions(directory, **options)
-    try:
+    with running_regions(directory, **options) as regions:
         for node in regions.nodes[1:]:
             share_accounts(regions, node)
             regions.region_command(regions.home, "standby", "add", node.region)
         yield regions
-    finally:
-        for node in regions.nodes:
-            node.kill()
-        regions.end()
 
 
 def write(node: Node, name: str, value: str) -> None:

@@ -1,21 +1,17 @@
-"""A node with a backup, and the images from which it is reverted or cloned."""
+"""Reverts and clones a node with a backup, from images of its disk."""
 
 from __future__ import annotations
 
 import json
 import shlex
 import shutil
-from collections.abc import Callable, Iterator
-from pathlib import Path
+from collections.abc import Callable
 from typing import Any
-
-import pytest
 
 from support import seals
 from support.continuous import Backup
 from support.copies import command_output
-from support.findings import WATCHED, warnings
-from support.keys import SHORT
+from support.findings import warnings
 from support.node import Node
 from support.operator import conclave
 from support.snapshots import schedule, wait_until_shipped
@@ -27,28 +23,6 @@ VANISHED = "backup-vanished"
 SNAPSHOTS_ONLY = "--no-continuous"
 MODES = ["--continuous", SNAPSHOTS_ONLY]
 Start = Callable[..., Backup]
-
-
-@pytest.fixture
-def start(tmp_path: Path) -> Iterator[Start]:
-    """Starts a node whose backup has the secret `old`."""
-    made: list[Backup] = []
-
-    def start_node(*options: object, binary: str | None = None, url: str = "", flags: tuple[str, ...] = ()) -> Backup:
-        (tmp_path / "place").mkdir()
-        place = url or str(tmp_path / "place")
-        setting = "--snapshot-url" if url else "--snapshot-directory"
-        node = Node(tmp_path / "original", binary=binary, options=[*WATCHED, *SHORT, setting, place, *flags])
-        node.init()
-        made.append(Backup(node.start(), place, tmp_path, flags))
-        write(node, "old")
-        schedule(node, "--every", "1d", *options)
-        wait_for(lambda: schedule(node).get("proved_at"), 30, "the first drill")
-        return made[0]
-
-    yield start_node
-    for backup in made:
-        backup.end()
 
 
 def write(node: Node, *names: str) -> None:

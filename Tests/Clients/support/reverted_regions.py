@@ -1,33 +1,19 @@
-"""Two regions, one of which starts from older disks."""
+"""Starts one of two regions from older disks."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager
-from pathlib import Path
-
-import pytest
 
 from harness.images import load_image, save_images
 from support.copies import command_output, run
 from support.findings import wait_for_finding
 from support.node import Node, new_name
 from support.regions import Regions
-from support.resume import (
-    standbys,
-    write,
-)
 from support.waiting import wait_for
 
 REVERTED = "cluster-reverted"
-
-
-@pytest.fixture
-def regions(tmp_path: Path) -> Iterator[Regions]:
-    with standbys(tmp_path) as regions:
-        write(regions.home, "app", "old")
-        yield regions
 
 
 @contextmanager

@@ -17,6 +17,7 @@ from typing import Any
 from support.functions import make_role, register
 from support.identities import document
 from support.node import MARKER, START_SECONDS, STOP_SECONDS, Node, executable, new_name, plain_environment
+from support.running import running_node
 from support.sandbox import require_sandbox
 from support.waiting import wait_for
 
@@ -195,10 +196,5 @@ class Account:
 @contextmanager
 def node_with_runner(directory: Path, *options: object) -> Iterator[Account]:
     """Starts a new node and a runner for it."""
-    node = Node(directory)
-    try:
-        node.init()
-        with running_runner(node.start(), directory, *options, OF_THE_RUNNER="alone"):
-            yield Account(node)
-    finally:
-        node.end()
+    with running_node(directory) as node, running_runner(node, directory, *options, OF_THE_RUNNER="alone"):
+        yield Account(node)

@@ -1,21 +1,17 @@
-"""Fixtures for the tests of S3: a store, a proxy that injects faults, and a node that saves snapshots through it."""
+"""Helpers for the tests of S3: a node that saves snapshots to a store, through a proxy that injects faults."""
 
 from __future__ import annotations
 
 import json
 import os
-import shutil
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Callable
 
-import pytest
-
 from support.findings import WATCHED
 from support.node import Node, new_value
 from support.operator import conclave
-from support.s3 import STORES, Reply, Request, Responder, S3Proxy, Store, error
+from support.s3 import Reply, Request, Responder, S3Proxy, Store, error
 from support.snapshots import schedule
 from support.waiting import wait_for
 
@@ -89,21 +85,6 @@ class Saver:
 
     def list_with_cli(self) -> list[str]:
         return [entry["file"] for entry in reversed(snapshot("list", self.url, *self.proxy.flags)["snapshots"])]
-
-
-@pytest.fixture(scope="module", params=STORES)
-def store(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Store]:
-    made = request.param(tmp_path_factory.mktemp("store"))
-    yield made
-    made.end()
-    shutil.rmtree(made.folder / "data", ignore_errors=True)
-
-
-@pytest.fixture
-def proxy(store: Store) -> Iterator[S3Proxy]:
-    made = S3Proxy(store)
-    yield made
-    made.end()
 
 
 def call_many(node: Node, operation: str, count: int, members: Callable[[int], dict]) -> None:

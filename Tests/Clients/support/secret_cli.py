@@ -11,8 +11,6 @@ import subprocess
 import termios
 from contextlib import contextmanager
 
-import pytest
-
 from support.functions import command, policy
 from support.keys import user
 from support.node import MARKER, executable, new_name
@@ -101,11 +99,6 @@ class TerminalSession:
         self.process.wait()
         os.close(self.keyboard)
         os.close(self.device)
-
-
-@pytest.fixture
-def cli(node):
-    return SecretCLI(node.client_environment())
 
 
 def current_value(sm, name):

@@ -1,16 +1,14 @@
-"""Fixtures and helpers for the tests of signing in: a cluster with a scripted provider, a browser and a client."""
+"""Helpers for the tests of signing in with a scripted provider."""
 
 from __future__ import annotations
 
 import itertools
 import json
-from collections.abc import Iterator
 from typing import Any
 from urllib.parse import parse_qsl, urlencode, urlsplit
 
 import pytest
 
-from support import audit
 from support.admin import run_admin
 from support.cluster import Cluster
 from support.functions import policy
@@ -23,7 +21,6 @@ from support.sign_in import (
     Page,
     Refused,
     ScriptedProvider,
-    enable,
 )
 
 ALICE = {"email": "alice@example.org", "email_verified": True, "groups": ["payments"]}
@@ -34,64 +31,6 @@ ADDRESSES = (f"127.0.0.{number}" for number in itertools.cycle(range(2, 250)))
 def grant(node: Node, group: str, role: str) -> None:
     done = conclave("sign-in", "grant", "--group", group, "--role", role, **node.client_environment())
     assert done.returncode == 0, done.stderr
-
-
-@pytest.fixture(scope="module")
-def shared_provider(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScriptedProvider]:
-    with ScriptedProvider(tmp_path_factory.mktemp("provider")) as made:
-        made.add_person("alice", **ALICE)
-        yield made
-
-
-@pytest.fixture(scope="module")
-def cluster(
-    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, shared_provider: ScriptedProvider
-) -> Iterator[Cluster]:
-    """A cluster with sign-in enabled. The test module's NODE_COUNT sets its size."""
-    made = Cluster(tmp_path_factory.mktemp("flow"), options=audit.AUDITED)
-    try:
-        first = made.start(request.module.NODE_COUNT).nodes[0]
-        enable(first, shared_provider)
-        for group, role in [("payments", "payments"), ("payments", "reports"), ("admins", "admin")]:
-            grant(first, group, role)
-        yield made
-    finally:
-        made.end()
-
-
-@pytest.fixture
-def first_node(cluster: Cluster) -> Node:
-    return cluster.nodes[0]
-
-
-@pytest.fixture
-def provider(shared_provider: ScriptedProvider) -> Iterator[ScriptedProvider]:
-    yield shared_provider
-    shared_provider.reset()
-
-
-@pytest.fixture
-def browser(first_node: Node, provider: ScriptedProvider) -> Browser:
-    return Browser(first_node, provider, source=next(ADDRESSES))
-
-
-@pytest.fixture
-def login(first_node: Node) -> Login:
-    return Login(first_node)
-
-
-@pytest.fixture
-def code(browser: Browser, login: Login) -> str:
-    return login.code_of(browser.choose(browser.role_page(login.url(), "alice"), "payments"))
-
-
-@pytest.fixture
-def restore_settings(first_node: Node, provider: ScriptedProvider) -> Iterator[None]:
-    """Restores the sign-in settings and the discovery document after a test that changes them."""
-    yield
-    provider.reset()
-    enable(first_node, provider)
-    assert check(first_node)[0] == 0
 
 
 def check(node: Node) -> tuple[int, dict]:

@@ -1,42 +1,15 @@
-"""A cluster with sign-in enabled, and helpers that grant roles to people and sign them in."""
+"""Helpers that grant roles to people and sign them in."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Any
 
-import pytest
-
-from support.cluster import Cluster
-from support.findings import WATCHED
 from support.functions import policy
-from support.keys import SHORT
 from support.node import Node, new_name
 from support.operator import conclave
-from support.sign_in import Login, Refused, ScriptedProvider, enable, sign_in
+from support.sign_in import Login, Refused, ScriptedProvider, sign_in
 
 EVERYTHING = policy({"Effect": "Allow", "Action": "*", "Resource": "*"})
-
-
-@pytest.fixture(scope="module")
-def provider(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScriptedProvider]:
-    with ScriptedProvider(tmp_path_factory.mktemp("provider")) as made:
-        yield made
-
-
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory, provider: ScriptedProvider) -> Iterator[Cluster]:
-    made = Cluster(tmp_path_factory.mktemp("sessions"), options=(*SHORT, *WATCHED))
-    try:
-        enable(made.start().nodes[0], provider, "--mfa-amr", "otp")
-        yield made
-    finally:
-        made.end()
-
-
-@pytest.fixture
-def first_node(cluster: Cluster) -> Node:
-    return cluster.nodes[0]
 
 
 def administer(node: Node, *arguments: object) -> Any:

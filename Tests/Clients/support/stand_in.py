@@ -1,15 +1,10 @@
 """A standby with a client that signs for the primary, and the commands that could refuse it."""
 
-# The fixture takes an imported one as its argument, which ruff reports as a redefinition.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
 import shlex
 import subprocess
-
-import pytest
 
 from support.denials import EVERYTHING
 from support.failover_calls import create, error_of, wait_for_replicas
@@ -18,7 +13,7 @@ from support.identities import client_with_credentials
 from support.node import executable
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME
-from support.standby import signing_for, standby  # noqa: F401
+from support.standby import signing_for
 from support.standby_access import create_user
 from support.waiting import wait_for
 
@@ -74,11 +69,6 @@ class Scene:
             )
         assert not findings_with_code(self.away, FINDING)
         return commands
-
-
-@pytest.fixture
-def scene(standby):
-    return Scene(standby)
 
 
 def region(node, *arguments, program=None):

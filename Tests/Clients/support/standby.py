@@ -1,16 +1,12 @@
-"""Two regions that share their accounts, as a standby rule requires."""
+"""Clients and reads for the tests of a standby region."""
 
 from __future__ import annotations
 
 import copy
-from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
-import pytest
-
 from support.node import Node
-from support.regions import ARRIVES_SECONDS, Regions, share_accounts
+from support.regions import ARRIVES_SECONDS
 from support.waiting import wait_for
 
 
@@ -45,17 +41,3 @@ def secret_value(node: Node, name: str, *, is_stale: bool = False) -> str | None
 
 def wait_for_value(node: Node, name: str, value: str | None) -> None:
     wait_for(lambda: secret_value(node, name) == value, ARRIVES_SECONDS, f"{name} to be {value} in {node.region}")
-
-
-@pytest.fixture
-def standby(tmp_path: Path) -> Iterator[Regions]:
-    """Two regions with shared accounts and no rule."""
-    regions = Regions(tmp_path)
-    try:
-        share_accounts(regions)
-        yield regions
-    finally:
-        # Kill the nodes, since a graceful stop would wait for the clients' open connections.
-        for node in regions.nodes:
-            node.kill()
-        regions.end()

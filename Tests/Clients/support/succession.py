@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 import shutil
-from collections.abc import Iterator
 from pathlib import Path
-
-import pytest
 
 from harness.network import free_ports
 from support.copies import command_output, run
@@ -81,16 +78,6 @@ class Scene:
         value = new_name()
         put(primary, value)
         wait_for_value(self.away, "db", value)
-
-
-@pytest.fixture
-def scene(tmp_path: Path) -> Iterator[Scene]:
-    scene = Scene(tmp_path)
-    yield scene
-    for node in scene.nodes:
-        if node.is_running:
-            node.kill()
-        node.end()
 
 
 def put(node: Node, value: str) -> None:

@@ -8,34 +8,16 @@ import pty
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
-from pathlib import Path
 from typing import Any, Callable
 
-import pytest
-
-from support.admin import admin_json
 from support.continuous import now
 from support.functions import policy
-from support.keys import SHORT
 from support.node import MARKER, Node, executable, plain_environment
 from support.operator import conclave
-from support.snapshots import schedule
 from support.waiting import wait_for
 
 POLICY = policy({"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:RotateSecret", "Resource": "*"})
 TAGS = [{"Key": "team", "Value": "a"}]
-
-
-@pytest.fixture
-def backed_up(make_node: Callable[..., Node], tmp_path: Path) -> Node:
-    """An audited node with a continuous backup in `tmp_path / "backups"`."""
-    (tmp_path / "backups").mkdir()
-    node = make_node(options=["--snapshot-directory", str(tmp_path / "backups"), "--audit", "true", *SHORT]).start()
-    schedule(node, "--every", "1h")
-    wait_for(
-        lambda: admin_json(node, "operator", "snapshot", "list", "--format", "json")[0].get("ranges"), 60, "a range"
-    )
-    return node
 
 
 def moment() -> str:

@@ -5,15 +5,12 @@ from __future__ import annotations
 import json
 import signal
 import subprocess
-from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from support.keys import Identity
 from support.metrics import metrics
-from support.node import MARKER, Node, executable, with_options
+from support.node import Node, executable, with_options
 from support.waiting import wait_for
 from support.wire import Answer
 
@@ -109,34 +106,3 @@ class WatchProcess:
     def stop(self) -> None:
         self.process.send_signal(signal.SIGTERM)
         assert self.process.wait(SECONDS) == 0, self.log.read_text()
-
-
-@pytest.fixture
-def watch(tmp_path: Path) -> Iterator[Callable[..., WatchProcess]]:
-    """Returns a function that starts the command and waits until it is watching."""
-    started: list[WatchProcess] = []
-
-    def start(
-        node: Node,
-        *arguments: object,
-        command: str = "secret watch",
-        ready: str = "watching for changes",
-        **variables: str,
-    ) -> WatchProcess:
-        started.append(
-            WatchProcess(
-                tmp_path / f"watch-{len(started)}",
-                {**node.client_environment(), **variables},
-                *command.split(),
-                *arguments,
-            )
-        )
-        started[-1].wait_for_log_text(ready)
-        return started[-1]
-
-    yield start
-    for one in started:
-        one.process.send_signal(signal.SIGCONT)
-        one.process.terminate()
-        one.process.wait(SECONDS)
-        assert MARKER not in one.log.read_text()

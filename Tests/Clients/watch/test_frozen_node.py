@@ -1,8 +1,5 @@
 """Every command that long-polls leaves a frozen node within 15 seconds, and its frequent calls stay cheap."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -22,7 +19,7 @@ from support.node import REPOSITORY
 from support.release import previous_executable
 from support.runner import running_runner
 from support.waiting import wait_for
-from support.watch import Watcher, watch, watcher_count  # noqa: F401
+from support.watch import Watcher, watcher_count
 
 pytestmark = pytest.mark.about("watch", "everyday", "launcher", "agent", "runner")
 

@@ -1,8 +1,5 @@
 """`conclave secret watch`: its output, --exec, the cursor file, and its behaviour during a cluster outage."""
 
-# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
-# ruff: noqa: F811
-
 from __future__ import annotations
 
 import json
@@ -21,7 +18,7 @@ from support.node import MARKER, Node, executable, new_name, new_value
 from support.operator import conclave
 from support.release import previous_executable
 from support.waiting import wait_for
-from support.watch import SECONDS, watch  # noqa: F401
+from support.watch import SECONDS
 
 pytestmark = pytest.mark.about("everyday")
 

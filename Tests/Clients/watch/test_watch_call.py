@@ -22,6 +22,7 @@ from support.node import Node, executable, new_name, new_token, with_options
 from support.operator import conclave
 from support.regions import AWAY, Regions
 from support.release import previous_executable
+from support.running import running_regions
 from support.waiting import wait_for
 from support.watch import Watcher, watcher_count
 
@@ -47,9 +48,8 @@ def session(node: Node) -> Identity:
 
 @pytest.fixture(scope="module")
 def regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Regions]:
-    made = Regions(tmp_path_factory.mktemp("watch"), options=("--audit", "true"))
-    yield made
-    made.end()
+    with running_regions(tmp_path_factory.mktemp("watch"), options=("--audit", "true")) as made:
+        yield made
 
 
 @pytest.fixture
