@@ -11,7 +11,7 @@ AWS_OWN = {"s3", "s3api", "configure", "login", "logout"}
 PLAIN_AWS = {
     "README.md": "shows that AWS's clients work unchanged",
     "docs/use/clients.md": "sets up AWS's clients",
-    "docs/run/upgrade.md": "calls clusters from before 0.12.0, which `conclave with` refuses",
+    "docs/reference/older-releases.md": "calls clusters from before 0.12.0, which `conclave with` refuses",
     "Sources/Programs/Dev/DevCommand.swift": "sets up AWS's clients",
     "Deploy/compose/README.md": "serves macOS and Windows, which have no conclave",
     "Deploy/kubernetes/README.md": "serves macOS and Windows, which have no conclave",

@@ -202,5 +202,5 @@ PROCEDURES = {
     "A majority of the nodes is lost": lost_majority,
     "All nodes are lost": lost_nodes,
 }
-# Tests/Clients/manual/test_manual_emergencies.py runs these.
-NEED_TWO_REGIONS = {"A region is lost", "Fail back to the first region"}
+# Its steps are in docs/run/failover.md, which Tests/Clients/manual runs.
+NEED_TWO_REGIONS = {"A region is lost"}

@@ -16,6 +16,7 @@ from botocore.exceptions import ClientError, ConnectionError, HTTPClientError, S
 
 from harness.sessions import new_client
 from support.manual import blocks
+from support.marks import LONG
 from support.packaged import MANUAL_SETUP, PRODUCTION, Machine, Site
 from support.transcripts import ARN_SUFFIX, checks_transcripts, steps
 from support.undo import moment
@@ -25,6 +26,7 @@ pytestmark = pytest.mark.about("kernel", "seals", "backups", "audit", "replicas"
 
 PAGE = "docs/run/emergencies.md"
 REGIONS = "docs/run/regions.md"
+FAILOVER = "docs/run/failover.md"
 # Places in the log and in the audit trail, and the sizes of snapshots, differ between runs.
 POSITION = r"\b(index|term|entry|to|[Rr]ecord|record is) \d+|\d+ later log entr\w+"
 SIZE = r"\d+(?= bytes| /)"
@@ -123,6 +125,40 @@ def test_recovery_from_a_damaged_audit_file_and_a_lost_majority(make_cluster: Ca
     survivor.wait_until_succeeds(status)
 
 
+@LONG
+@checks_transcripts("docs/run/emergencies.md#if-the-backup-is-newer")
+def test_recovery_from_a_lost_majority_beside_a_newer_backup(make_cluster: Callable[..., ProductionCluster]) -> None:
+    cluster = make_cluster(3)
+    first, survivor, third = cluster.nodes
+    allow_backups, schedule, drill = blocks(MANUAL_SETUP, "5. Schedule backups")
+    for node in cluster.nodes:
+        node.run(allow_backups)
+        node.wait_until("ok").wait_until_healthy()
+    first.run(schedule)
+    first.wait_until_succeeds(drill)
+    survivor.run("sudo systemctl stop conclave\n")
+    client_for(first).put_secret_value(SecretId="shop/token", SecretString="only in the backup")
+    wait_for(
+        lambda: first.run_json("operator snapshot schedule").get("lag", {}).get("seconds") == 0, 60, "no lag", every=0.2
+    )
+    first.power_off()
+    third.power_off()
+
+    (plan,) = steps(f"{PAGE}#if-the-backup-is-newer")
+    printed = survivor.run(plan.command)
+    plan.rewritten(survivor.local).varying(ARN_SUFFIX).assert_matches(printed)
+    snapshot = re.search(r"conclave-[\w-]+\.snapshot", printed)[0]
+    _, move_aside, restore, resume = blocks(PAGE, "If the backup is newer")
+    survivor.run(move_aside)
+    survivor.run(restore, SNAPSHOT=f"/mnt/conclave/{snapshot}")
+    client = client_for(survivor.wait_until("ok"), ca=first.path("/var/lib/conclave/tls/ca.pem"))
+    assert read_token(client) == "only in the backup"
+    assert "Backups are resumed" in survivor.confirm(resume.strip(), "resume")
+    new = [cluster.site.add_node(number, survivor) for number in (4, 5)]
+    assert read_token(client_for(new[1])) == "only in the backup"
+    survivor.wait_until_succeeds("sudo conclave status")
+
+
 def audit_copies_on(node: Machine) -> bytes:
     return b"".join(file.read_bytes() for file in node.path("/var/lib/conclave").glob("audit-copies/**/*.records"))
 
@@ -167,8 +203,8 @@ def test_recovery_from_the_loss_of_all_nodes(make_cluster: Callable[..., Product
     "docs/run/regions.md#pair-two-regions",
     "docs/run/regions.md#share-accounts",
     "docs/run/regions.md#watch-the-lag",
-    "docs/run/emergencies.md#a-region-is-lost",
-    "docs/run/emergencies.md#fail-back-to-the-first-region",
+    "docs/reference/regions.md#promote-without-a-standby-rule",
+    "docs/reference/regions.md#values-that-never-arrived",
 )
 def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., ProductionCluster]) -> None:
     (us,) = make_cluster().nodes
@@ -202,8 +238,9 @@ def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., Pr
     client_for(us).put_secret_value(SecretId="shop/token", SecretString="never arrived")
     us.power_off()
     eu.run("sudo systemctl start conclave\n")
-    eu.wait_until("ok").check(*steps(f"{PAGE}#a-region-is-lost"))
-    eu.run(blocks(PAGE, "A region is lost")[1])
+    eu.wait_until("ok").check(*steps("docs/reference/regions.md#promote-without-a-standby-rule"))
+    _, _, resume_rotations = blocks(FAILOVER, "Fail over")
+    eu.run(resume_rotations)
     in_eu.put_secret_value(SecretId="shop/token", SecretString="during the outage")
 
     def wait_for_rejoin_plan(node: Machine, command: str) -> None:
@@ -211,8 +248,8 @@ def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., Pr
             lambda: "shop/token" in node.attempt(command).stdout, 60, "the region to hear of the promotion", every=0.25
         )
 
-    (rejoin,) = steps(f"{PAGE}#fail-back-to-the-first-region")
-    _, switch_over = blocks(PAGE, "Fail back to the first region")
+    (rejoin,) = steps("docs/reference/regions.md#values-that-never-arrived")
+    _, switch_over, _ = blocks(FAILOVER, "Fail back")
     us.run("sudo systemctl start conclave\n")
     wait_for_rejoin_plan(us.wait_until("ok"), rejoin.command)
     us.check(rejoin.varying(ARN_SUFFIX))

@@ -1,4 +1,4 @@
-"""The standby guide works as printed: clients that keep their settings run through a failover and back."""
+"""The standby and failover guides work as printed: clients that keep their settings run through a failover and back."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from botocore.exceptions import ClientError
 from harness.system import write_whole
 from support.ci_repositories import SECRET
 from support.example import example_application
-from support.failover import GUIDE, FailoverSite, ops_address
+from support.failover import FAILOVER, GUIDE, FailoverSite, ops_address
 from support.failover_clients import FailoverClients
 from support.manual import blocks
 from support.marks import LONG
@@ -32,7 +32,7 @@ def wait_for_health(node, status):
     wait_for(lambda: health() == status, 60, f"/health of {node.region} to be {status}", every=0.2)
 
 
-@checks_transcripts("docs/run/standby.md")
+@checks_transcripts("docs/run/standby.md", "docs/run/failover.md")
 def test_clients_keep_their_settings_through_a_failover_and_back(tmp_path):
     with ExitStack() as stack:
         site = FailoverSite(tmp_path, stack, existing_secrets=["prod/billing/db"])
@@ -90,7 +90,7 @@ def test_clients_keep_their_settings_through_a_failover_and_back(tmp_path):
             site.client().put_secret_value(SecretId=SECRET, SecretString="too_early")
 
         primary.kill()
-        (promote,) = steps(f"{GUIDE}#fail-over")
+        (promote,) = steps(f"{FAILOVER}#fail-over")
         promote.varying(r"(?<=at that time: )\d+(?:, the oldest for \d+ s)?").assert_matches(site.promote())
         write(site.client(), "promoted")
         expect("promoted")
@@ -108,13 +108,13 @@ def test_clients_keep_their_settings_through_a_failover_and_back(tmp_path):
         regions.heal()
         wait_for_health(primary, 503)
 
-        (rejoin,) = steps(f"{GUIDE}#fail-back")
+        (rejoin,) = steps(f"{FAILOVER}#fail-back")
         check(site.terminals[primary], rejoin.with_extra_lines())
         wait_for_health(primary, 200)
         write(site.client(), "rejoined")
         expect("rejoined")
 
-        site.terminals[standby].run(blocks(GUIDE, "Fail back")[1])
+        site.terminals[standby].run(blocks(FAILOVER, "Fail back")[1])
         write(primary.client(), "switched")
         expect("switched")
         move_name(primary)
@@ -135,7 +135,7 @@ def test_clients_keep_their_settings_through_a_failover_and_back(tmp_path):
         regions.region_command(standby, "promote", "--from", HOME, "--accept-data-loss")
         successor = regions.add_cluster(HOME)
         site.terminals[standby].run(f"(umask 077; conclave region token create --data-dir {successor.data} > token)")
-        (replace,) = steps(f"{GUIDE}#replace-a-lost-primary")
+        (replace,) = steps(f"{FAILOVER}#replace-a-lost-primary")
         peer = successor.options[-1]
         check(site.terminals[standby], replace.rewritten(lambda text: text.replace("node-1.us.example.org:8444", peer)))
         write(site.client(), "replaced")

@@ -204,7 +204,7 @@ def test_policy_on_the_upgrade_page_allows_the_deletion(node, tmp_path):
         ssm.put_parameter(Name=name, Value="1", Type="SecureString", KeyId=key)
     assert outcome(ssm.delete_parameter, Name="/shop/a") == DENIED
 
-    (block,) = blocks("docs/run/upgrade.md", "From 0.10.0")
+    (block,) = blocks("docs/reference/older-releases.md", "From 0.10.0")
     settings = {name: text for name, text in node.client_environment().items() if name.startswith("AWS_")}
     Terminal(tmp_path, **settings).run(block)
     ssm.delete_parameter(Name="/shop/a")

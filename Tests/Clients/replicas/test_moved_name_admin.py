@@ -18,6 +18,7 @@ from support.failover_calls import NOT_SERVED, error_of, populate, promote, send
 from support.findings import findings_with_code, status
 from support.functions import command
 from support.keys import new_account_root
+from support.manual import blocks
 from support.marks import LONG
 from support.node import ACCOUNT, Node
 from support.operator import conclave
@@ -55,6 +56,7 @@ def pair(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
             "standby": create_user(regions, "standby", only_in(AWAY)),
             "denied": create_user(regions, "denied", EVERYTHING, only_in(HOME, "Deny")),
         }
+        regions.stolen = create_user(regions, "stolen", EVERYTHING)
         regions.wait_until_delivered(regions.home)
         regions.is_promoted = request.param == "promoted"
         regions.home.kill()
@@ -71,6 +73,20 @@ def run_as(node: Node, user: dict, *arguments: object) -> subprocess.CompletedPr
 def set_cluster_account(node: Node) -> None:
     done = conclave("cluster", "account", "set", ACCOUNT, "--data-dir", node.data)
     assert done.returncode == 0, done.stderr
+
+
+def test_the_guide_revokes_a_key_only_after_the_promotion(pair: Regions) -> None:
+    admin, stolen = pair.users["admin"], pair.stolen
+    assert stolen["AccessKeyId"] in run_as(pair.moved, admin, "access", "key", "list").stdout
+    (revoke,) = blocks("docs/run/failover.md", "Revoke a key while the primary is down")
+    done = run_as(pair.moved, admin, *revoke.replace("KEY_ID", stolen["AccessKeyId"]).split()[1:])
+    used = run_as(pair.moved, stolen, "secret", "list")
+    if pair.is_promoted:
+        assert done.returncode == 0, done.stderr
+        assert "UnrecognizedClientException" in used.stderr
+    else:
+        assert "Call must be made in its home region" in done.stderr
+        assert used.returncode == 0, used.stderr
 
 
 @checks_transcripts("docs/reference/failover.md#status-and-the-audit-trail")

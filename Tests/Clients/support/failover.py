@@ -23,6 +23,7 @@ from support.transcripts import screen, steps
 from support.waiting import wait_for
 
 GUIDE = "docs/run/standby.md"
+FAILOVER = "docs/run/failover.md"
 ROUND_TRIP_SECONDS = 0.15
 # In the certificates of both regions, for tests that move a name in a hosts file.
 PUBLIC_NAME = "secrets.test"
@@ -129,14 +130,14 @@ class FailoverSite:
         return self.primary.client(endpoint_url=self.endpoint, verify=str(self.ca_file), **settings)
 
     def move_name(self, target: Node) -> None:
-        block = blocks(GUIDE, "Fail over")[0] if target is self.standby else blocks(GUIDE, "Fail back")[2]
+        block = blocks(FAILOVER, "Fail over")[0] if target is self.standby else blocks(FAILOVER, "Fail back")[2]
         count = self._load_count()
         self._balancer.run(block.replace("/etc/haproxy/haproxy.cfg", str(self._config)))
         wait_for(lambda: self._load_count() > count, START_SECONDS, "HAProxy to reload")
 
     def promote(self) -> str:
         """Promotes the standby by the guide's command, and returns what a terminal shows."""
-        (step,) = steps(f"{GUIDE}#fail-over")
+        (step,) = steps(f"{FAILOVER}#fail-over")
         output, status = screen(self.terminals[self.standby], step)
         assert status == 0, output
         return output
