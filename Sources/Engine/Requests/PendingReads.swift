@@ -41,9 +41,6 @@ package struct PendingReads<Client> {
     /// Every write acknowledged before this instant has been applied here. Nil until a read has been served.
     package var currentAsOf: Instant? { newestServedRequestTime }
 
-    /// Whether any confirmed reads are still waiting for their index to be applied.
-    package var areWaitingForState: Bool { !confirmedReads.isEmpty }
-
     package var count: Int {
         requestsByTicket.values.reduce(pendingRetries.count) { $0 + $1.reads.count }
             + confirmedReads.reduce(0) { $0 + $1.request.reads.count }

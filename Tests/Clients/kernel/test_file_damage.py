@@ -87,6 +87,7 @@ def test_two_logs_with_damaged_applied_entries_heal(cluster, is_verified):
         node.start(same_port=True, wait=False)
     for node in others:
         node.wait_until_serving()
+    cluster.leader()
     ledger.write(others[0]).check(*others)
     assert f"{others[0].data}/log" in wait_for_finding(others[0], "file-repaired", "node 2")["text"]
 

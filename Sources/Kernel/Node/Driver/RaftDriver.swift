@@ -279,10 +279,7 @@ final class RaftDriver {
     // MARK: Reads
 
     func completeReads() {
-        var ready = reads.takeServable(through: LogIndex(applier.appliedIndex))
-        let isWaiting = reads.areWaitingForState
-        if isWaiting != applier.hasWaiter { applier.hasWaiter = isWaiting }
-        if isWaiting { ready += reads.takeServable(through: LogIndex(applier.appliedIndex)) }
+        let ready = reads.takeServable(through: LogIndex(applier.appliedIndex))
         guard !ready.isEmpty else { return }
         board.currentAsOf = reads.currentAsOf
         for read in ready { read.client(.success(())) }

@@ -51,7 +51,7 @@ package final class Applier: Sendable {
         /// ``isVisible(_:)``.
         package var onApplied: @Sendable (ProposalID, Outcome) -> Void
         /// Called when ``appliedIndex`` or ``removableIndex`` has grown, at most once until the next ``acknowledgeProgress()``.
-        /// Calls are batched unless ``Applier/hasWaiter`` is set.
+        /// It does not wait for the commit, which may be seconds away: reads and elections depend on it.
         package var onProgress: @Sendable () -> Void
         /// Called with the state's hash after every ``Applier/hashInterval``th entry.
         package var onStateHash: @Sendable (UInt64, Digest) -> Void
@@ -92,7 +92,6 @@ package final class Applier: Sendable {
     private let queue = WorkQueue<Work>(countMax: .max, byteCountMax: .max)
     private let listener: Listener
     private let isNotificationPending = Atomic<Bool>(false)
-    private let hasWaiterStorage = Atomic<Bool>(false)
     private let appliedIndexStorage: Atomic<UInt64>
     private let permissionChangeIndexStorage: Atomic<UInt64>
     private let accountChangeIndexStorage: Atomic<UInt64>
@@ -159,13 +158,6 @@ package final class Applier: Sendable {
 
     /// The log index of the last change of a resource's own policy.
     package var policyChangeIndex: UInt64 { policyChangeIndexStorage.load(ordering: .acquiring) }
-
-    /// Whether a request waits for ``appliedIndex`` to grow, and so needs prompt notifications. Set it before reading
-    /// the index: then either the read shows the applied entry, or ``Listener/onProgress`` is called for it.
-    package var hasWaiter: Bool {
-        get { hasWaiterStorage.load(ordering: .sequentiallyConsistent) }
-        set { hasWaiterStorage.store(newValue, ordering: .sequentiallyConsistent) }
-    }
 
     /// Re-arms ``Listener/onProgress`` for future progress. Call it before reading the indexes.
     package func acknowledgeProgress() { isNotificationPending.store(false, ordering: .sequentiallyConsistent) }

@@ -4,8 +4,7 @@ internal import Requests
 
 /// The main loop of the apply thread. No other thread accesses its state.
 struct ApplyLoop: ~Copyable {
-    /// Entries applied between two progress notifications, unless someone waits for the end of the batch. Each
-    /// notification wakes a thread.
+    /// Entries applied between two progress notifications within one batch. Each notification wakes a thread.
     private static let entriesPerNotification = 32
     /// The delay before retrying a commit that failed on a full disk, in milliseconds.
     private static let retryMilliseconds = 100
@@ -65,9 +64,7 @@ struct ApplyLoop: ~Copyable {
                 }
                 applier.recordProgress()
                 entriesSinceNotification += 1
-                if backlog.isEmpty && (applier.hasWaiter || isCommitDeferred)
-                    || entriesSinceNotification >= Self.entriesPerNotification
-                {
+                if backlog.isEmpty || entriesSinceNotification >= Self.entriesPerNotification {
                     entriesSinceNotification = 0
                     applier.notifyProgress()
                 }

@@ -206,6 +206,21 @@ struct ApplierTests {
         #expect(await answer.value == .failure(.outcomeUnknown))
     }
 
+    @Test("an applied entry is reported before its commit, so that a restarted node can campaign at once")
+    func progressBeforeCommit() async throws {
+        let machine = try RecordingStateMachine(path: directory.path)
+        let (committedIndexes, continuation) = AsyncStream.makeStream(of: UInt64?.self)
+        let applier = Applier(
+            stateMachine: machine, appliedIndex: 0, logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
+            listener: Applier.Listener(advanced: { continuation.yield(try? machine.committedIndex()) }),
+            fatal: { Issue.record("\($0)") })
+        let mutation = LogHarness.mutation(1, name: "mine")
+        applier.enqueue([Applier.Entry(index: 1, term: 1, content: .mutation(mutation), byteCount: 0)])
+        #expect(await committedIndexes.first { _ in true } == 0)
+        #expect(applier.appliedIndex == 1)
+        applier.close()
+    }
+
     @Test("entries that come while the disk is full are opened, applied and told about when there is room")
     func sealedEntries() async throws {
         let machine = try RecordingStateMachine(path: directory.path)
