@@ -143,6 +143,12 @@ def flood(node: Node, call: bytes, connection_count: int) -> Iterator[Counter[st
     context = node.tls_context()
     greeting = node.sign("GetRandomPassword", {}).render()
 
+    def connect() -> Connection:
+        connection = stack.enter_context(node.connect(context=context, timeout=120))
+        # Consumes TLS's session tickets, so that a readable socket means an answer.
+        assert connection.exchange(greeting).status == 200
+        return connection
+
     def repeat(connections: list[Connection]) -> None:
         # On a busy machine, sending an upload can outlast the timeout for a body, which ends that connection.
         is_upload = len(call) > 2 * MIB
@@ -160,18 +166,20 @@ def flood(node: Node, call: bytes, connection_count: int) -> Iterator[Counter[st
                     answer = key.data.read_answer()
                     with lock:
                         outcomes[outcome_of(answer)] += 1
+                    connection = key.data
                     if answer.headers.get("connection") == "close":
                         selector.unregister(key.fileobj)
-                    else:
-                        key.data.send(call)
+                        if is_upload or outcomes[THROTTLED]:
+                            continue
+                        # A slow node times out most of the waiting bodies before the flood has filled any quota.
+                        connection.socket.close()
+                        connection = connect()
+                        selector.register(connection.socket, selectors.EVENT_READ, connection)
+                    connection.send(call)
 
     require_open_files(2 * connection_count)
     with ExitStack() as stack, ThreadPoolExecutor(thread_count) as pool:
-        connections = []
-        for _ in range(connection_count):
-            connections.append(stack.enter_context(node.connect(context=context, timeout=120)))
-            # Consumes TLS's session tickets, so that a readable socket means an answer.
-            assert connections[-1].exchange(greeting).status == 200
+        connections = [connect() for _ in range(connection_count)]
         threads = [pool.submit(repeat, connections[number::thread_count]) for number in range(thread_count)]
         try:
             assert all(started.acquire(timeout=120) for _ in threads)
