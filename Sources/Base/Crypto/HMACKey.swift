@@ -69,7 +69,7 @@ package struct PrefixedHMACKey: Sendable {
 
     /// Returns the same as ``HMACKey/authenticate(_:_:)``, whether or not `data` begins with the prefix.
     ///
-    /// - Parameter data: Not secret, since the time tells how much of the prefix it has.
+    /// - Parameter data: Must not be secret: its comparison with the prefix is not constant-time.
     package func authenticate(_ data: RawSpan, _ suffix: RawSpan = RawSpan()) -> Digest {
         let count = prefixBlocks.count
         let hasPrefix = data.withUnsafeBytes {

@@ -22,7 +22,7 @@ final class ChecksumTracker: @unchecked Sendable {
     /// What every change of a row updates. It is one property, because each access to a property of a class costs an
     /// exclusivity check.
     private struct WriterState {
-        /// By table handle.
+        /// The checksums with the open transaction's changes, by table handle.
         var checksums: [TableChecksum] = []
         var rewrittenPages = RewrittenPages()
         var changes: Set<Change>?
@@ -55,7 +55,7 @@ final class ChecksumTracker: @unchecked Sendable {
         set { current.changes = newValue }
     }
 
-    /// Of the open transaction.
+    /// The pages that the open transaction has changed.
     var rewrittenPages: RewrittenPages { current.rewrittenPages }
 
     /// The table that stores the checksums.
@@ -63,7 +63,7 @@ final class ChecksumTracker: @unchecked Sendable {
     /// Whether the next commit must store the checksums.
     var isDirty = false
 
-    /// By table handle.
+    /// The checksums at the last commit, by table handle.
     private var committedChecksums: [TableChecksum] = []
     private var current = WriterState()
 

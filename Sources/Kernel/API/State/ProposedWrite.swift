@@ -22,6 +22,7 @@ public final class ProposedWrite: ResponseEvent, Sendable {
     private struct Progress {
         var result: Result<Outcome, ProposalFailure>?
         var completion: (@Sendable () -> Void)?
+        var isAwaited = false
     }
 
     init(
@@ -48,7 +49,8 @@ public final class ProposedWrite: ResponseEvent, Sendable {
     /// Sets the completion, which runs once the write has an outcome or has failed.
     public func whenComplete(_ completion: @escaping @Sendable () -> Void) {
         let isComplete = state.withLock { state in
-            precondition(state.completion == nil, "a write is awaited only once")
+            precondition(!state.isAwaited, "a write is awaited only once")
+            state.isAwaited = true
             if state.result != nil { return true }
             state.completion = completion
             return false
