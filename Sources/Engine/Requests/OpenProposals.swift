@@ -7,13 +7,13 @@ package import Raft
 /// so each is answered once.
 package struct OpenProposals<Client> {
     private var proposals: [ProposalID: OpenProposal] = [:]
-    /// Has the same keys as ``proposals``. The clients are kept apart because generic code is not specialized for other
-    /// modules, which makes each use of this dictionary several times as expensive.
-    private var clients: [ProposalID: Client] = [:]
+    /// Has the same keys as ``proposals``. The clients are kept apart, so that only the code that uses them must be
+    /// inlinable to be specialized in other modules.
+    @usableFromInline var clients: [ProposalID: Client] = [:]
     private var byteCount = 0
     private let countMax: Int
     private let byteCountMax: Int
-    private let faultInjector: RequestFaultInjector
+    @usableFromInline let faultInjector: RequestFaultInjector
 
     /// - Parameter countMax: The maximum number of open proposals.
     /// - Parameter byteCountMax: Their maximum total size. A single proposal is accepted even if it is larger.
@@ -26,12 +26,10 @@ package struct OpenProposals<Client> {
     package var count: Int { proposals.count }
 
     /// - Returns: False, without adding the proposal, if a limit would be exceeded.
+    @inlinable
     package mutating func open(_ id: ProposalID, _ command: Command, for client: Client) -> Bool {
-        let length = command.payload.count
-        guard proposals.count < countMax, byteCount + length <= byteCountMax || proposals.isEmpty else { return false }
-        proposals[id] = OpenProposal(command: command)
+        guard add(id, command) else { return false }
         clients[id] = client
-        byteCount += length
         return true
     }
 
@@ -51,6 +49,7 @@ package struct OpenProposals<Client> {
     ///
     /// - Returns: The client to notify of the outcome; nil if the proposal is from another node or was already
     ///   answered.
+    @inlinable
     package mutating func removeApplied(_ id: ProposalID) -> Client? {
         if faultInjector.isPlanted(.answeredTwice) { return clients[id] }
         return take(id) == nil ? nil : clients.removeValue(forKey: id)
@@ -75,8 +74,19 @@ package struct OpenProposals<Client> {
         proposals.keys.compactMap { giveUp($0, refusal, isInFlight: inFlight.contains($0)) }
     }
 
+    /// Adds a proposal, unless a limit would be exceeded. The caller adds its client.
+    @usableFromInline
+    mutating func add(_ id: ProposalID, _ command: Command) -> Bool {
+        let length = command.payload.count
+        guard proposals.count < countMax, byteCount + length <= byteCountMax || proposals.isEmpty else { return false }
+        proposals[id] = OpenProposal(command: command)
+        byteCount += length
+        return true
+    }
+
     /// Removes a proposal. The caller removes its client.
-    private mutating func take(_ id: ProposalID) -> OpenProposal? {
+    @usableFromInline
+    mutating func take(_ id: ProposalID) -> OpenProposal? {
         // A fast path for followers, which apply every entry but usually have no open proposals.
         guard !proposals.isEmpty, let proposal = proposals.removeValue(forKey: id) else { return nil }
         byteCount -= proposal.command.payload.count
@@ -84,7 +94,8 @@ package struct OpenProposals<Client> {
     }
 }
 
-private struct OpenProposal {
+@usableFromInline
+struct OpenProposal {
     let command: Command
     /// Whether some attempt may be in the log, or may still get there.
     var mayBeInLog = false

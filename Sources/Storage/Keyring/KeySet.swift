@@ -38,10 +38,7 @@ final class KeySet: Sendable {
             let aadPrefix = AssociatedData(
                 clusterID: file.clusterID, purpose: .record, keyReference: domainWrappingKey.reference
             ).bytes
-            let saltKey = HMACKey(domainWrappingKey.messageKey(.recordSalt, salt: RawSpan()))
-            domainKey = Keyring.DomainKey(
-                wrappingKey: domainWrappingKey, recordSaltKey: PrefixedHMACKey(saltKey, likelyPrefix: aadPrefix),
-                recordAADPrefix: aadPrefix)
+            domainKey = Keyring.DomainKey(wrappingKey: domainWrappingKey, recordAADPrefix: aadPrefix)
             secretsManagerKey = try open(.secretsManager, under: domainWrappingKey)
             credentialsKey = try open(.credentials, under: domainWrappingKey)
         }

@@ -27,12 +27,19 @@ package final class Keyring: Sendable {
     private let termInUse = Atomic<UInt32>(0)
 
     /// A domain key with values precomputed from it.
-    struct DomainKey: Sendable {
+    final class DomainKey: Sendable {
         let wrappingKey: WrappingKey
         /// Derives the salts of records; see ``Keyring/sealRecord(_:table:key:revision:term:)``.
         let recordSaltKey: PrefixedHMACKey
         /// The prefix of every record's associated data. The fields that identify the record follow it.
         let recordAADPrefix: [UInt8]
+
+        init(wrappingKey: WrappingKey, recordAADPrefix: [UInt8]) {
+            self.wrappingKey = wrappingKey
+            self.recordAADPrefix = recordAADPrefix
+            let saltKey = HMACKey(wrappingKey.messageKey(.recordSalt, salt: RawSpan()))
+            recordSaltKey = PrefixedHMACKey(saltKey, likelyPrefix: recordAADPrefix)
+        }
     }
 
     /// Makes the keys of a new cluster and writes them, wrapped, to `path`.

@@ -31,9 +31,8 @@ extension RaftCore {
         let entry = Entry(id: EntryID(term: term, index: shape.lastIndex.next), body: .command(command))
         let byteCount = entry.byteCount
         // One entry is always allowed, so that a limit below the largest entry cannot stop everything.
-        if leadership.uncommittedBytes > 0, leadership.uncommittedBytes + byteCount > limits.uncommittedBytesMax {
-            throw .overloaded
-        }
+        let uncommittedBytes = leadership.uncommittedBytes
+        if uncommittedBytes > 0, uncommittedBytes + byteCount > limits.uncommittedBytesMax { throw .overloaded }
         leadership.uncommitted.append(.init(index: entry.index, byteCount: byteCount))
         leadership.uncommittedBytes += byteCount
         appendToLog(entry)

@@ -44,14 +44,27 @@ package struct AccessRequirement: Sendable {
 /// Permissions can change while the call is in progress. A read's result is therefore returned only if the caller is
 /// still authorized afterwards. A write carries the state that authorized it, and is rejected if that state has
 /// changed. In both cases the call is retried.
-struct AuthorizationAttempt<Value: Sendable>: Sendable {
+///
+/// A class, since each step's closure would otherwise copy all members.
+final class AuthorizationAttempt<Value: Sendable>: Sendable {
     let authorizer: Authorizer
     let requirement: AccessRequirement
     let call: Call
     /// Runs the operation. Receives the call with its permit set.
     let body: @Sendable (Call) throws(APIError) -> Reply<Value>
     /// The remaining attempts, including this one.
-    var attemptsLeft = Authorizer.attemptsMax
+    let attemptsLeft: Int
+
+    init(
+        authorizer: Authorizer, requirement: AccessRequirement, call: Call, attemptsLeft: Int = Authorizer.attemptsMax,
+        body: @escaping @Sendable (Call) throws(APIError) -> Reply<Value>
+    ) {
+        self.authorizer = authorizer
+        self.requirement = requirement
+        self.call = call
+        self.attemptsLeft = attemptsLeft
+        self.body = body
+    }
 
     /// Waits for the read barrier, authorizes the call and runs it.
     func run() throws(APIError) -> Reply<Value> {
@@ -59,12 +72,13 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
         // has not changed.
         let permissionChangeIndex = authorizer.applier.permissionChangeIndex
         let accountChangeIndex = authorizer.applier.accountChangeIndex
-        return try waitForPermissionChanges(call).flatMap { call throws(APIError) in
-            try Reply.result { () throws(APIError) in try authorize(call) }.flatMap { decision throws(APIError) in
+        return try waitForPermissionChanges(call).flatMap { [self] call throws(APIError) in
+            try Reply.result { () throws(APIError) in try authorize(call) }.flatMap {
+                [self] decision throws(APIError) in
                 switch decision {
                 case .success(let authorizedCall):
                     return try Reply.result { () throws(APIError) in try runBody(authorizedCall) }.flatMap {
-                        result throws(APIError) in
+                        [self] result throws(APIError) in
                         try revalidate(result, authorizedCall, since: permissionChangeIndex)
                     }
                 case .failure(let denial):
@@ -107,7 +121,7 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
         guard call.items.mayRefuse else { return try body(call) }
         try call.requireClusterNotSuperseded()
         guard case .capability(let resource) = call.resource else { return try body(call) }
-        return try call.items.require(resource.items(call)).flatMap { _ throws(APIError) in try body(call) }
+        return try call.items.require(resource.items(call)).flatMap { [body] _ throws(APIError) in try body(call) }
     }
 
     /// Returns the operation's result if its authorization still holds; otherwise retries the call.
@@ -126,8 +140,8 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
         }
         // The result may reflect state that is newer than the authorization, so authorize again.
         return try Reply.result { () throws(APIError) in
-            try waitForPermissionChanges(authorizedCall).flatMap { call throws(APIError) in try authorize(call) }
-        }.flatMap { decision throws(APIError) in
+            try waitForPermissionChanges(authorizedCall).flatMap(authorize)
+        }.flatMap { [self] decision throws(APIError) in
             if case .failure(let denial) = decision { return try retry(insteadOf: denial) }
             return .now(try result.get())
         }
@@ -135,9 +149,9 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
 
     private func retry(insteadOf error: APIError) throws(APIError) -> Reply<Value> {
         guard attemptsLeft > 1 else { throw error }
-        var next = self
-        next.attemptsLeft -= 1
-        return try next.run()
+        return try AuthorizationAttempt(
+            authorizer: authorizer, requirement: requirement, call: call, attemptsLeft: attemptsLeft - 1, body: body
+        ).run()
     }
 
     // MARK: Authorization
@@ -145,7 +159,7 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
     /// Returns the call once this node's state shows the permission changes that it has applied. The first attempt
     /// waits only for the caller's account, which is nearly always enough; retries wait for all changes.
     private func waitForPermissionChanges(_ call: Call) throws(APIError) -> Reply<Call> {
-        try call.whenCurrent().flatMap { call throws(APIError) in
+        try call.whenCurrent().flatMap { [attemptsLeft] call throws(APIError) in
             if attemptsLeft == Authorizer.attemptsMax { return .now(call) }
             return try call.waitUntilVisible().map { _ in
                 call
