@@ -216,7 +216,6 @@ def measure_fleet(
     no_peers: bool,
 ) -> None:
     raise_file_limit()
-    loader = LoadRunner(place, seconds)
     comparisons = []
     bytes_per_connection = 0.0
     with ExitStack() as stack:
@@ -238,6 +237,7 @@ def measure_fleet(
             if row.name == "crowd":
                 bytes_per_connection, *_ = [open_idle_connections(fleet, stack) for fleet in fleets]
             stores = [*fleets, *(peer for peer in peers if peer.name in row.peers)]
+            loader = LoadRunner(place, seconds * row.turn_factor)
             comparisons.append(Comparison(row, stores, [range(secrets)] * len(stores), loader, rounds))
         bytes_per_record = ours.metric("conclave_audit_compressed_bytes") / ours.metric("conclave_audit_records_total")
     table.sections += [comparison_table(comparisons), resources_table(comparisons)]
@@ -302,7 +302,6 @@ def measure_delay(
     table: Table, place: Path, *, secrets: int, rounds: int, seconds: int, beside: Path | None, no_peers: bool
 ) -> None:
     """The nodes reach each other through proxies in this process, whose processor time is therefore not counted."""
-    loader = LoadRunner(place, seconds)
     comparisons = []
     with ExitStack() as stack:
         fleets = start_fleets(place, stack, secrets, beside, DELAY_SECONDS)
@@ -311,6 +310,7 @@ def measure_delay(
             fleet.read_all(range(secrets))
         for row in (WORKLOADS["reads"], WORKLOADS["writes"]):
             row = replace(row, description=f"{row.description}, {DELAY_SECONDS * 1e3:g} ms between nodes")
+            loader = LoadRunner(place, seconds * row.turn_factor)
             comparisons.append(Comparison(row, stores, [range(secrets)] * len(stores), loader, rounds))
     table.sections.append(comparison_table(comparisons))
     table.note(f"The delay applies each way. An idle delayed link has a round trip of {round_trip() * 1e3:.1f} ms.")

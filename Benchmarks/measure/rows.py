@@ -56,6 +56,9 @@ class Workload(Row):
     etcd_goal: float | None = None
     # The highest acceptable p99, as a ratio to that of --beside. The goal is then etcd's p99.
     p99_floor: float | None = None
+    # The length of a turn, in multiples of --seconds. A node may commit writes four seconds later, and the latencies of
+    # a shorter turn would miss that commit.
+    turn_factor: int = 1
 
 
 GROUPS = [
@@ -85,7 +88,7 @@ ROWS = [
     Workload("changes", "reads while 5 tags and 5 policies change each second", peers=("Vault",)),
     Workload("mixed", "2 % writes among the reads", write_share=0.02),
     Workload("writes", "the fleet writes", groups="--fleet --cluster --costs", write_share=1, etcd_goal=1.3,
-             p99_floor=0.55),
+             p99_floor=0.55, turn_factor=3),
     Workload("few-reads", "one client on each node reads", peers=(), clients=3),
     Workload("few-writes", "one client on each node writes", peers=("etcd",), write_share=1, clients=3),
     Workload("crowd", "a new connection for each read, beside 3,000 idle ones", peers=(), reconnects=True),
