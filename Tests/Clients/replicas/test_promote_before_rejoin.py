@@ -93,12 +93,21 @@ def test_the_returned_primary_is_refused_and_the_named_fail_back_works(fail_over
     follow_the_fail_back(regions, advice)
 
 
+def test_a_rejoin_right_after_the_start_finds_the_takeover(fail_over) -> None:
+    regions = fail_over()
+    regions.start(regions.home)
+    assert "This region has rejoined" in regions.region_command(regions.home, "rejoin", AWAY, "--accept-data-loss")
+    wait_for_value(regions.home, SECRET, "1")
+
+
 def test_a_paused_link_that_hides_the_takeover_is_refused_too(fail_over) -> None:
     regions = fail_over(is_paused=True)
     regions.start(regions.home)
     advice = refusal(regions, "--accept-data-loss")
     assert not findings_with_code(regions.home, REJOIN_NEEDED)
     assert "conclave region resume" in advice
+    plan = regions.region_command(regions.home, "rejoin", AWAY, "--dry-run")
+    assert f"Region {AWAY} has taken over, but its announcement has not arrived" in plan
     regions.region_command(regions.home, "resume", AWAY)
     regions.region_command(regions.away, "resume", HOME)
     follow_the_fail_back(regions, advice)

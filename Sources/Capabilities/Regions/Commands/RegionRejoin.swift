@@ -56,6 +56,8 @@ struct RegionRejoin: RegionPlan, Sendable {
     /// Whether this region's sign-in sessions and access requests end. Nodes of release 0.12.0 omit this field, and end
     /// none.
     var endsSessions: Bool?
+    /// True if the other region says that it has taken over, and its announcement has not arrived; otherwise nil.
+    var isTakeoverPending: Bool?
 
     /// Reads every replaced secret and parameter, so it blocks the calling thread.
     init(_ rejoin: RejoinPlan, region: String, isDone: Bool, in store: StateStore) throws {
@@ -145,6 +147,10 @@ struct RegionRejoin: RegionPlan, Sendable {
 
     private var emptyPlanText: String {
         guard isHomeSuperseded != true else { return "The accounts here will follow region \(region).\n" }
+        guard isTakeoverPending != true else {
+            return "Warning: Region \(region) has taken over, but its announcement has not arrived, so nothing can "
+                + "rejoin yet. Check the link with 'conclave region list' in both regions, and run this command again.\n"
+        }
         let text = "Nothing here waits to rejoin region \(region).\n"
         guard hasRejoined != true else { return text + "This region has already rejoined it.\n" }
         guard let lastPromotion, let localRegion else { return text }

@@ -73,13 +73,15 @@ struct RejoinRegionRequest: AdminRequest {
     func answer(on node: NodeContext) async throws -> RegionRejoin {
         let handler = try node.regionHandler()
         let keepsHistory = discardsHistory != true
+        let isInformed = try await handler.waitForAnnouncedTakeover(by: region)
         let plan =
             acceptsLoss
             ? try await handler.rejoin(region, keepingHistory: keepsHistory, plan: planID)
             : try await handler.rejoinPlan(region, keepingHistory: keepsHistory)
-        let rejoin = try await runBlocking { [store = node.store] in
+        var rejoin = try await runBlocking { [store = node.store] in
             try RegionRejoin(plan, region: region, isDone: acceptsLoss, in: store)
         }
+        rejoin.isTakeoverPending = isInformed ? nil : true
         if acceptsLoss { try await handler.waitForChanges(of: region) }
         return rejoin
     }

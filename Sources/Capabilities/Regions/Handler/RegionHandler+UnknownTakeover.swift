@@ -1,0 +1,54 @@
+internal import RegionLinks
+internal import Replicas
+internal import Standby
+internal import State
+
+/// Asks another region whether it has taken over, which a returning region hears only after some seconds.
+extension RegionHandler {
+    /// How long a region that cannot be dialled may take to announce its takeover, once it is known to be linked.
+    private static let announcementTimeout = Duration.seconds(3)
+    /// Longer than the longest delay between a region's attempts to reconnect.
+    private static let deliveryTimeout = Duration.seconds(10)
+
+    /// Waits for the announcement of a takeover that `region` reports, so that a rejoin finds something to do.
+    ///
+    /// - Returns: False if `region` has taken over, and the announcement is still missing.
+    func waitForAnnouncedTakeover(by region: String) async throws -> Bool {
+        let store = localCluster.store
+        guard let record = try store.replicas.region(region),
+            let question = try await questionForUnknownTakeover(by: region),
+            try await hasTakenOver(record.region, anyOf: question)
+        else { return true }
+        let timeout = try store.replicas.deliveryPermission(to: region).isAllowed ? Self.deliveryTimeout : .zero
+        return try await localCluster.wait(for: timeout) { try isKnownTakeover(by: region) }
+    }
+
+    func isKnownTakeover(by region: String) throws -> Bool {
+        let store = localCluster.store
+        return try store.replicas.takenOverCountByRegion()[region] != nil
+            || store.standby.hasUndeliveredTakeover(by: region)
+    }
+
+    /// Returns what `region` may have taken over without this region knowing yet. Nil in a plain standby, whose
+    /// promotion thus never waits for the lost region.
+    func questionForUnknownTakeover(by region: String) async throws -> TakeoverQuestion? {
+        let store = localCluster.store
+        // A copy's roles are as old as its backup.
+        guard try store.timeline().isActive, try !isKnownTakeover(by: region) else { return nil }
+        let question = try await localCluster.runtime.runBlocking {
+            try store.standby.takeoverQuestion(for: region, after: 0, includingAccounts: true).question
+        }
+        return question.isEmpty ? nil : question
+    }
+
+    func hasTakenOver(_ region: Region, anyOf question: TakeoverQuestion) async throws -> Bool {
+        if !region.endpoints.isEmpty {
+            let dialer = RegionDialer(localCluster: localCluster, region: region, group: group)
+            // Error ignored: an older release refuses the question, so that only its announcement can tell.
+            if let answer = try? await dialer.hasRegionTakenOver(anyOf: question) {
+                return try answer || isKnownTakeover(by: region.name)
+            }
+        }
+        return try await localCluster.wait(for: Self.announcementTimeout) { try isKnownTakeover(by: region.name) }
+    }
+}
