@@ -155,6 +155,7 @@ final class SharedSnapshots: Sendable {
         let statesSizes = try store.level() >= .v0_11
         let keys = try keyringVersion()
         let beganAt = Mutex(time)
+        await member.node.applier.commitAppliedEntries(timeoutSeconds: 10)
         let summary = try await snapshotStore.save(name) { [store, settings] path in
             try store.backups.save(
                 to: path, scratchDirectory: DataDirectory(path: settings.dataDirectory).snapshotDirectory,

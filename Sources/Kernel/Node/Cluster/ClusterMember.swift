@@ -216,6 +216,9 @@ package final class ClusterMember: Sendable {
         }.get()
     }
 
+    /// Asks all peers to commit the entries that they have applied, and returns at once.
+    package func requestCommits() { node.eventLoop.execute { [peerService] in peerService.value.requestCommits() } }
+
     /// Asks a peer to stay sealed until an operator opens it. This needs no quorum.
     ///
     /// - Parameter closeNumber: Identifies the operator's close request.

@@ -58,8 +58,13 @@ extension PeerDesk {
                 PeerReply(status: 0, body: answerWorkerQuestion(body))
             }
         case .verify:
-            return node.eventLoop.makeFutureWithTask { [verifier] in PeerReply(json: await verifier.verify()) }
-        case .repairSnapshot: return handleRepairSnapshot(body, from: peer)
+            return node.eventLoop.makeFutureWithTask { [applier = node.applier, verifier] in
+                await applier.commitAppliedEntries()
+                return PeerReply(json: await verifier.verify())
+            }
+        case .repairSnapshot:
+            return commitAppliedEntries().assumeIsolated().flatMap { self.handleRepairSnapshot(body, from: peer) }
+                .nonisolated()
         case .repairChunk: return handleRepairChunk(body, from: peer)
         case .replaceState:
             guard let source = body.getInteger(at: body.readerIndex, as: UInt64.self), isActive(peer) else {
@@ -67,7 +72,17 @@ extension PeerDesk {
             }
             replaceState(from: NodeID(source))
             return node.eventLoop.makeSucceededFuture(PeerReply(status: 0, body: ByteBuffer()))
+        case .commit: return commitAppliedEntries().map { PeerReply(status: 0, body: ByteBuffer()) }
         case nil: return node.eventLoop.makeSucceededFuture(.none)
         }
+    }
+
+    /// Asks all peers to commit what they have applied, without waiting for their answers.
+    func requestCommits() {
+        for peer in linked.keys { _ = sendRequest(peer, .commit, ByteBuffer()) }
+    }
+
+    private func commitAppliedEntries() -> EventLoopFuture<Void> {
+        node.eventLoop.makeFutureWithTask { [applier = node.applier] in await applier.commitAppliedEntries() }
     }
 }

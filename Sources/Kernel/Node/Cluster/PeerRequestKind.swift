@@ -33,4 +33,7 @@ enum PeerRequestKind: UInt16 {
     case repairChunk = 13
     /// Makes the receiver replace its state with another node's. The body is that node's ID (8 bytes).
     case replaceState = 14
+    /// Commits the entries that the node has applied. The body and the response are empty. Releases before 0.13.0
+    /// ignore it, and commit within a second.
+    case commit = 15
 }

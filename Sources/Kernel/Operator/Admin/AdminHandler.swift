@@ -71,7 +71,7 @@ package struct AdminHandler: Sendable {
 
     private func run<Request: AdminRequest>(_ request: Request) async -> Response {
         do {
-            await node.commitAppliedEntries()
+            await node.member.node.applier.commitAppliedEntries()
             return Request.response(for: try await request.answer(on: node))
         } catch ProposalFailure.unavailable where RequestArrival.current?.hasStalled == true {
             AuditRecordBuilder.current?.add { $0 = $0.with(.unknown) }

@@ -76,7 +76,11 @@ package struct SnapshotRequest: AdminRequest {
     package func answer(on node: NodeContext) async throws -> AdminStream.Body {
         do {
             // A local snapshot may be the last copy, so it gives a slow disk more time.
-            if isLocal { await node.commitAppliedEntries(timeoutSeconds: 10) } else { try await node.member.catchUp() }
+            if isLocal {
+                await node.member.node.applier.commitAppliedEntries(timeoutSeconds: 10)
+            } else {
+                try await node.member.catchUp()
+            }
         } catch ProposalFailure.unavailable {
             throw CommandFailure("\(ProposalFailure.unavailable), or save what this node has with --local")
         }

@@ -16,6 +16,8 @@ extension NodeContext {
             }) {
                 return
             }
+            // The index may be that of a client's new value, which a peer would commit only after some seconds.
+            member.requestCommits()
             try await Task.sleep(for: .milliseconds(50))
         }
         throw CommandFailure(

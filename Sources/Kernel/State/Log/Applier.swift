@@ -51,7 +51,7 @@ package final class Applier: Sendable {
         /// ``isVisible(_:)``.
         package var onApplied: @Sendable (ProposalID, Outcome) -> Void
         /// Called when ``appliedIndex`` or ``removableIndex`` has grown, at most once until the next ``acknowledgeProgress()``.
-        /// It does not wait for the commit, which may be seconds away: reads and elections depend on it.
+        /// Reads and elections wait for this call, so it does not wait for the commit, which may be seconds away.
         package var onProgress: @Sendable () -> Void
         /// Called with the state's hash after every ``Applier/hashInterval``th entry.
         package var onStateHash: @Sendable (UInt64, Digest) -> Void

@@ -122,7 +122,8 @@ struct ApplyLoop: ~Copyable {
             if entry.index % Applier.hashInterval == 0 {
                 applier.notifyHash(try stateMachine.stateHash(in: txn), at: entry.index)
             }
-            // Quiet nodes commit at different entries too, so they compare checksums at each deferred one.
+            // Quiet nodes commit at different entries too, so they also compare checksums at each entry of a
+            // transaction that has only deferred commands.
             if beginsComparisonPeriod(entry) || effects.commit == .deferred && isCommitDeferred {
                 try stateMachine.store(deferredAuditRecords, in: &txn)
                 applier.notifyChecksum(

@@ -206,6 +206,20 @@ struct ApplierTests {
         #expect(await answer.value == .failure(.outcomeUnknown))
     }
 
+    @Test("code that reads the whole state gets its commit, but does not wait out a full disk")
+    func commitOnRequest() async throws {
+        let harness = try LogHarness(directory)
+        _ = await harness.propose(LogHarness.mutation(1, name: "mine"))
+        await harness.log.applier.commitAppliedEntries(timeoutSeconds: 600)
+        #expect(try harness.machine.committedIndex() == 1)
+        _ = await harness.propose(LogHarness.mutation(2, name: "mine"))
+        harness.machine.fullDiskFailures.store(.max, ordering: .relaxed)
+        #expect(await harness.propose(LogHarness.mutation(3, name: "mine")) == .failure(.outcomeUnknown))
+        await harness.log.applier.commitAppliedEntries(timeoutSeconds: 600)
+        #expect(try harness.machine.committedIndex() < 3)
+        harness.log.close()
+    }
+
     @Test("an applied entry is reported before its commit, so that a restarted node can campaign at once")
     func progressBeforeCommit() async throws {
         let machine = try RecordingStateMachine(path: directory.path)
