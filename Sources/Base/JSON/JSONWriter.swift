@@ -39,11 +39,7 @@ public struct JSONWriter: ~Copyable {
     ///
     /// - Parameter name: Holds nothing that needs an escape.
     public mutating func name(_ name: StaticString) {
-        appendElement(name.utf8CodeUnitCount + 3) { cursor in
-            cursor.append(UInt8(ascii: "\""))
-            cursor.append(name)
-            cursor.append("\":")
-        }
+        appendElement(name.utf8CodeUnitCount + 3) { $0.append(name: name) }
         needsComma = false
     }
 
@@ -146,8 +142,8 @@ public struct JSONWriter: ~Copyable {
     // MARK: Members
 
     package mutating func member(_ name: StaticString, _ value: String) {
-        self.name(name)
-        string(value)
+        var value = value
+        value.withUTF8 { quoted(UnsafeRawBufferPointer($0), named: name) }
     }
 
     package mutating func member(_ name: StaticString, _ value: Bool) {
@@ -198,9 +194,10 @@ public struct JSONWriter: ~Copyable {
         needsComma = true
     }
 
-    private mutating func quoted(_ text: UnsafeRawBufferPointer) {
+    private mutating func quoted(_ text: UnsafeRawBufferPointer, named name: StaticString? = nil) {
         let escapedCount = JSONEscape.escapedCount(text)
-        appendElement(escapedCount + 2) { cursor in
+        appendElement((name.map { $0.utf8CodeUnitCount + 3 } ?? 0) + escapedCount + 2) { cursor in
+            if let name { cursor.append(name: name) }
             cursor.append(UInt8(ascii: "\""))
             if escapedCount == text.count { cursor.append(text) } else { JSONEscape.append(text, to: &cursor) }
             cursor.append(UInt8(ascii: "\""))
@@ -250,6 +247,14 @@ public struct JSONWriter: ~Copyable {
 }
 
 extension ByteCursor {
+    /// Appends a member's name in quotes, and the colon.
+    fileprivate mutating func append(name: StaticString) {
+        append(UInt8(ascii: "\""))
+        append(name)
+        append(UInt8(ascii: "\""))
+        append(UInt8(ascii: ":"))
+    }
+
     /// Appends a number in decimal.
     fileprivate mutating func append(magnitude: UInt64) {
         var divisor: UInt64 = 1

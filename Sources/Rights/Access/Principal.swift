@@ -49,6 +49,8 @@ package final class Principal: Equatable, Sendable {
     package let ownerID: String
     /// Whether ``ownerID`` identifies a role.
     package let isRoleSession: Bool
+    /// Whether the session comes from a person's sign-in. Unlike ``session``, it copies nothing.
+    package let isSignedIn: Bool
     package let hasSessionPolicies: Bool
     /// For a rotation function's session, the runner's lease on the invocation. The session ends with that lease.
     package let runnerClaim: Session.RunnerClaim?
@@ -89,6 +91,7 @@ package final class Principal: Equatable, Sendable {
         }
         let session: Session? = if case .session(let session) = kind { session } else { nil }
         runnerClaim = session?.runnerClaim
+        isSignedIn = session?.signIn != nil
         hasSessionPolicies = session.map { $0.policy != nil || !$0.managedPolicyARNs.isEmpty } ?? false
         switch session?.source {
         case .role(let id, _):

@@ -1,3 +1,4 @@
+import ByteCodec
 package import LMDB
 package import Secrets
 package import State
@@ -62,6 +63,10 @@ package struct RotationSecretObserver: SecretObserver {
         _ attributes: inout SecretAccessAttributes, of record: SecretRecord, in store: StateStore,
         _ txn: borrowing some Transaction & ~Copyable
     ) throws {
+        // Every read and write gets here, and even a nil `SecretRotation` is expensive to return.
+        guard try store.tables.rotations.raw.contains(StateKeys.number(record.number).span.bytes, in: txn) else {
+            return
+        }
         attributes.rotationFunction = try store.rotations.rotation(of: record.number, in: txn)?.settings?.function
     }
 

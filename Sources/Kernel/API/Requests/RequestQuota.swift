@@ -17,7 +17,8 @@ package final class RequestQuota: Sendable {
 
         init(_ caller: Principal) {
             ownerID = caller.ownerID
-            if let session = caller.session, let signIn = session.signIn, case .role(_, let role) = session.source,
+            if caller.isSignedIn, let session = caller.session, let signIn = session.signIn,
+                case .role(_, let role) = session.source,
                 role == AccessGrant.roleName
             {
                 personName = signIn.personName

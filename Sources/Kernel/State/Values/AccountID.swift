@@ -1,7 +1,7 @@
 /// An account: twelve decimal digits, held as a number.
 package struct AccountID: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// Number of digits of an AWS account id.
-    private static let digitCount = 12
+    package static let digitCount = 12
     /// The first number that needs thirteen digits.
     private static let end: UInt64 = 1_000_000_000_000
 
@@ -34,12 +34,17 @@ package struct AccountID: Hashable, Comparable, Sendable, CustomStringConvertibl
     /// The twelve digits.
     package var description: String {
         String(unsafeUninitializedCapacity: Self.digitCount) { digits in
-            var rest = rawValue
-            for place in (0..<Self.digitCount).reversed() {
-                digits[place] = UInt8(ascii: "0") + UInt8(rest % 10)
-                rest /= 10
-            }
+            writeDigits(to: UnsafeMutableRawBufferPointer(digits))
             return Self.digitCount
+        }
+    }
+
+    /// Writes the ``digitCount`` digits to the start of `digits`.
+    package func writeDigits(to digits: UnsafeMutableRawBufferPointer) {
+        var rest = rawValue
+        for place in (0..<Self.digitCount).reversed() {
+            digits[place] = UInt8(ascii: "0") + UInt8(rest % 10)
+            rest /= 10
         }
     }
 

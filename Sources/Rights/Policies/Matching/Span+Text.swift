@@ -93,7 +93,8 @@ extension String {
 }
 
 enum PolicyASCII {
-    static func lowerCased(_ byte: UInt8) -> UInt8 { byte &- UInt8(ascii: "A") < 26 ? byte | 0x20 : byte }
+    static func isCapital(_ byte: UInt8) -> Bool { byte &- UInt8(ascii: "A") < 26 }
+    static func lowerCased(_ byte: UInt8) -> UInt8 { isCapital(byte) ? byte | 0x20 : byte }
     static func isDigit(_ byte: UInt8) -> Bool { byte &- UInt8(ascii: "0") < 10 }
     static func isLetterOrDigit(_ byte: UInt8) -> Bool { lowerCased(byte) &- UInt8(ascii: "a") < 26 || isDigit(byte) }
 }

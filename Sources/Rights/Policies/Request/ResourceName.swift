@@ -17,11 +17,8 @@ package struct ResourceName: Hashable, Sendable {
     package init?(arn: String, owner: String? = nil) {
         let bytes = arn.utf8.span
         guard let headByteCount = bytes.lastARNFieldOffset, bytes.begins(with: "arn:".utf8.span) else { return nil }
-        var accountStart = 0
-        var hasCapitals = false
-        for position in 0..<headByteCount - 1 {
-            if bytes[position] == UInt8(ascii: ":") { accountStart = position + 1 }
-            if PolicyASCII.lowerCased(bytes[position]) != bytes[position] { hasCapitals = true }
+        let (accountStart, hasCapitals) = bytes.extracting(0..<headByteCount - 1).withUnsafeBufferPointer { head in
+            (head.lastIndex(of: UInt8(ascii: ":")).map { $0 + 1 } ?? 0, head.contains(where: PolicyASCII.isCapital))
         }
         text =
             hasCapitals

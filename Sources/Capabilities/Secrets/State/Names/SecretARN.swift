@@ -58,23 +58,20 @@ package struct SecretARN: Hashable, Sendable, CustomStringConvertible {
     /// Lends the bytes of the text. Written in one go: every request needs some of them.
     func withUTF8<Result>(_ body: (RawSpan) -> Result) -> Result {
         let room = 64 + partition.utf8.count + region.utf8.count + name.rawValue.utf8.count
-        return withUnsafeTemporaryAllocation(of: UInt8.self, capacity: room) { text in
-            var count = Self.write("arn:", partition, to: text, at: 0)
-            count = Self.write(":secretsmanager:", region, to: text, at: count)
-            count = Self.write(":", account.description, to: text, at: count)
-            count = Self.write(":secret:", name.rawValue, to: text, at: count)
-            count = Self.write("-", suffix.rawValue, to: text, at: count)
-            return body(UnsafeRawBufferPointer(start: text.baseAddress, count: count).bytes)
+        return withUnsafeTemporaryAllocation(byteCount: room, alignment: 1) { text in
+            var cursor = ByteCursor(text)
+            cursor.append("arn:" as StaticString)
+            cursor.append(partition)
+            cursor.append(":secretsmanager:" as StaticString)
+            cursor.append(region)
+            cursor.append(UInt8(ascii: ":"))
+            cursor.append(count: AccountID.digitCount, account.writeDigits)
+            cursor.append(":secret:" as StaticString)
+            cursor.append(name.rawValue)
+            cursor.append(UInt8(ascii: "-"))
+            cursor.append(suffix.rawValue)
+            return body(UnsafeRawBufferPointer(start: text.baseAddress, count: cursor.count).bytes)
         }
-    }
-
-    /// Inlined, so that each `lead` is copied as a constant.
-    ///
-    /// - Returns: Where the text goes on.
-    @inline(__always)
-    private static func write(_ lead: StaticString, _ piece: consuming String, to text: UnsafeMutableBufferPointer<UInt8>, at start: Int) -> Int {
-        let next = lead.withUTF8Buffer { text[start...].initialize(fromContentsOf: $0) }
-        return piece.withUTF8 { text[next...].initialize(fromContentsOf: $0) }
     }
 
     package var secretKey: SecretKey { SecretKey(account: account, name: name) }
