@@ -33,8 +33,8 @@ IDLE_TARGET = (0.5, 0.8)
 FEW_SECRETS = 1_000
 # Further secrets only fill the deduplication window, after which each write also deletes an old outcome.
 USED_SECRETS_MAX = 5_000
-# The time for the work that a load defers: its commit, its anchor and the copies of the trail.
-SETTLE_SECONDS = 2
+# The time for the work that a load defers: its anchor, the copies of the trail, and a commit four seconds later.
+SETTLE_SECONDS = 6
 # The time for all work that filling a cluster defers.
 WARM_UP_SECONDS = 10
 SYNC_MILLISECONDS = 5

@@ -70,6 +70,9 @@ class Store(ABC):
         url = f"https://{self.hosts[node]}"
         return wrk_command(url, requests, file, again=again, seconds=seconds, threads=1, connections=connections)
 
+    def commit(self) -> None:  # noqa: B027 - most stores defer no commit for long
+        """Makes the nodes commit what they have deferred, so that a turn pays for all of its writes."""
+
 
 class ReplicatedStore(Store):
     """A store that elects a leader. Nodes are identified by their index in `hosts`."""
@@ -126,6 +129,13 @@ class Fleet(ReplicatedStore):
 
     def connect(self, node: int, *, timeout: float = 20) -> Connection:
         return self.doors[node].connect(timeout=timeout)
+
+    def commit(self) -> None:
+        # A list waits for all applied changes.
+        for door in self.doors:
+            with door.connect() as connection:
+                answer = connection.exchange(door.sign("ListSecrets", {"MaxResults": 1}).render())
+            assert answer.status == 200, answer
 
     def leader(self) -> int:
         return self.nodes.index(self.conclave.node(LEADER))

@@ -86,6 +86,7 @@ class LoadRunner:
         before = self._counters(store)
         results, memory = self.send(store, requests, again=again, clients=clients)
         time.sleep(self._settle_seconds)
+        store.commit()
         wait_until_quiet(store.pids)
         used = [after - former for after, former in zip(self._counters(store), before)]
         count, refused, broken = (sum(result[name] for result in results) for name in ("count", "refused", "broken"))

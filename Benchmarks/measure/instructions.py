@@ -30,7 +30,7 @@ CONNECTIONS = 16
 BURSTS = {"GetSecretValue": 64, "PutSecretValue": 32}
 WARM_UP_BURSTS = 4
 # The time for the commit and the anchor that follow a load.
-SETTLE_SECONDS = 2
+SETTLE_SECONDS = 6
 IDLE_SECONDS = 10
 START_SECONDS = 300
 # The goal and the floor beside `LATEST_RELEASE`.

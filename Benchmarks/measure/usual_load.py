@@ -135,7 +135,7 @@ def take_turn(
         for connection in connections:
             # A node soon closes a connection that has sent no request.
             exchange(connection, store.request("read", 0))
-        time.sleep(SETTLE_SECONDS / 2)
+        time.sleep(1)
         os.sync()
         interval, began = Interval(counters), time.monotonic()
         with ThreadPoolExecutor(len(connections)) as pool:
