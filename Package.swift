@@ -44,7 +44,7 @@ let quickNotice: [SwiftSetting] = [.define("CONCLAVE_QUICK_BUILD", inTestBuilds)
 /// Targets that no read or write of a secret runs through, but that work on inputs of any size.
 let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
 
-/// Targets that only parse commands, wait and print. Without the optimizer they compile in a fraction of the time.
+/// Targets that mostly parse commands, wait and print, and leave large inputs to the modules below them. Without the optimizer they compile in a fraction of the time.
 let unoptimized: [SwiftSetting] = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
 
 /// Targets in which tests and the simulator spend most of their time. Test builds optimize them too, and keep their assertions.
@@ -206,12 +206,12 @@ let package = Package(
             module("ParameterStore", on: ["CPCRE2", "Secrets"]),
             module("Watch", on: ["Operator"], small),
             module("Audit", on: ["ParameterStore", "S3"], small),
-            module("Backups", on: ["ParameterStore", "Replicas", "S3", "Seals"], unoptimized),
+            module("Backups", on: ["ParameterStore", "Replicas", "S3", "Seals"], small),
             module("SignIn", on: ["Providers"], small),
             module("Notifications", on: ["AccessRequests", "Webhooks"], unoptimized),
             module("AccessRequests", on: ["SignIn"], small),
             module("Exposure", on: ["AccessRequestClient", "AccessRequests", "Audit", "Replicas", "SecretReader", "ValueScanning"], small),
-            module("Explain", on: ["Exposure", "SecretsManager"], unoptimized),
+            module("Explain", on: ["Exposure", "SecretsManager"], small),
             module("Apply", on: ["Backups", "Explain", "Notifications"], unoptimized),
             .target(name: "ConsoleFiles", exclude: ["pages"]),
             module("Console", on: ["ConsoleFiles", "Operator"]),
