@@ -174,6 +174,8 @@ def test_session_continues_without_a_majority_and_failed_revocation_is_shown(
     other.expand("Use an access key")
     assert_can_read(other.sign_in(), person)
 
+    # The node would otherwise keep trying the revocation for some seconds, and succeed once it has a majority.
+    cluster.nodes[0].kill()
     restart_nodes()
     assert person.email in administer(node, "sessions")
     console.press("Revoke again")
