@@ -91,7 +91,21 @@ def _confirm(world: World, site: Site, step: Step, arguments: list[str]) -> Resu
         raise fail(world, Check.COMMAND_REFUSED, step, result.summary)
     if site is stand_in and not holds_within(NOTICE_SECONDS, lambda: read_error(site.node)):
         raise fail(world, Check.STAND_IN_REMAINS, step, f"{site} still serves the application")
+    is_heard = site is not stand_in and world.are_linked(site, stand_in) and site.region not in world.superseded
+    if is_heard and step.name == "remove-rule":
+        _await_rule_removal(world, site, stand_in, step)
     return result
+
+
+def _await_rule_removal(world: World, site: Site, stand_in: Site, step: Step) -> None:
+    """The stand-in serves, and is green, until it hears of the removal."""
+
+    def has_arrived() -> bool:
+        listing = stand_in.operate("region", "standby", "list")
+        return listing.status == 0 and all(rule["primary"] != site.region for rule in listing.json["rules"])
+
+    if not holds_within(NOTICE_SECONDS, has_arrived):
+        raise fail(world, Check.STAND_IN_REMAINS, step, f"{stand_in} still has the rule of {site}")
 
 
 def promote_returned(world: World, operator: Operator, step: Step) -> str:
