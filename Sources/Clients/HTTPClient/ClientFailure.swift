@@ -112,6 +112,9 @@ package struct ClientFailure: Error, CustomStringConvertible {
     /// - Parameter advice: Shown if the certificate was issued by an unknown CA.
     package static func reason(_ error: any Error, advice: String) -> String {
         switch error {
+        case let error as TLSError where error.code == .closedInHandshake:
+            return "it closed the connection during the TLS handshake, as a load balancer does when no server behind "
+                + "it is up; check the address, and that the server runs"
         case let error as TLSError:
             guard case .peerCertificateRejected(let result) = error.code else { return error.description }
             // OpenSSL's X509_V_ERR_ codes: 9 and 10 are "not yet valid" and "expired"; 62 and 64 are host name and IP

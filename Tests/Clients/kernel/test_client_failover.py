@@ -408,6 +408,15 @@ def test_command_works_with_one_endpoint_that_drops_its_first_two_connections(
         assert COMMANDS[command](client)
 
 
+@LONG
+def test_a_connection_closed_in_the_handshake_is_explained(client: Client) -> None:
+    with relay(client.node.port, drops=lambda _: True) as port:
+        done = conclave(
+            "status", "--endpoint-url", f"https://127.0.0.1:{port}", **client.variables | {"CONCLAVE_ENDPOINTS": ""}
+        )
+    assert done.returncode == 3 and "closed the connection during the TLS handshake" in done.stderr, done.stderr
+
+
 def test_a_list_of_nodes_works_as_a_flag_and_in_the_aws_variable(client: Client) -> None:
     nodes = client.endpoints["CONCLAVE_ENDPOINTS"]
     assert "leader" in client("cluster", "status", "--endpoint-url", nodes, CONCLAVE_ENDPOINTS="")
