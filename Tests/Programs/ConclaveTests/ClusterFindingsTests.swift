@@ -33,6 +33,14 @@ struct ClusterFindingsTests {
         #expect(found.contains { $0.advice.contains("cluster remove") } == (lostCount == 1))
     }
 
+    @Test func `a node that is still joining is awaited instead of added again`() {
+        let found = allFindings { status in
+            status.toleratedLosses = 0
+            status.nodes[2].voter = false
+        }
+        #expect(found.map(\.advice) == ["Wait for node 3 to finish joining. A new node counts once it has caught up."])
+    }
+
     @Test func `a healthy cluster has no findings`() { #expect(findings() == []) }
 
     @Test func `a cluster that cannot serve is critical`() {

@@ -63,12 +63,20 @@ struct ClusterFindings {
         guard status.toleratedLosses == 0 else { return nil }
         return Finding(
             ClusterFindingCode.noSpareNode,
-            text: voters.count == 1
+            text: status.nodes.count == 1
                 ? "The cluster has only one node." : "The cluster stops serving if it loses one more node.",
-            advice: voters.contains(where: \.mayBeLost)
-                ? "Bring back the nodes that do not answer."
-                : voters.allSatisfy({ $0.isReachable && $0.isInConsensus && $0.passesBarrier != false })
-                    ? "conclave cluster add --data-dir DIRECTORY" : "Fix the other findings on nodes.")
+            advice: spareNodeAdvice(voters: voters))
+    }
+
+    private func spareNodeAdvice(voters: [ClusterStatus.NodeRow]) -> String {
+        if voters.contains(where: \.mayBeLost) { return "Bring back the nodes that do not answer." }
+        guard voters.allSatisfy({ $0.isReachable && $0.isInConsensus && $0.passesBarrier != false }) else {
+            return "Fix the other findings on nodes. If there are none, wait for the nodes to catch up."
+        }
+        let joiningNodes = status.nodes.filter { !$0.voter }.map(\.id)
+        guard !joiningNodes.isEmpty else { return "conclave cluster add --data-dir DIRECTORY" }
+        return
+            "Wait for \(Self.describeNodes(joiningNodes)) to finish joining. A new node counts once it has caught up."
     }
 
     private func logConflictFinding(_ row: ClusterStatus.NodeRow) -> Finding? {
