@@ -102,6 +102,7 @@ def follow_restore_command(backup: Backup, report: dict) -> Node:
     command = shlex.split(report["restore_command"].replace("NEW_DIRECTORY", str(restored.data)))
     output = seals.stdout_of(conclave(*command[1:]))
     assert "\n1. Start it with: " in output and "\n2. If the original is gone" in output
+    assert "That command is incomplete" in output and "--snapshot-directory" in output
     assert output.index("In a rehearsal, stop after step 1") < output.index("Nothing is backed up until")
     return restored.start(options=["--seal-key-file", command[command.index("--seal-key-file") + 1]])
 

@@ -154,11 +154,11 @@ extension SnapshotCommands {
             if let warning = restored.undone?.warning { FileHandles.printToStandardError(warning) }
             guard isText else { return FileHandles.print(JSONText.line(restored)) }
             if isSetupStep { return FileHandles.print((restored.undone?.text ?? "") + pausedText(regions)) }
-            let startCommand = directory.startCommand(
-                sealKeyFile: serviceKeyPath ?? sealPath, api: node.apiAddress, peers: node.peerAddress)
             FileHandles.print(
                 (restored.undone?.text ?? "")
-                    + nextSteps(after: restored, in: directory, startCommand: startCommand, pausedRegions: regions))
+                    + nextSteps(
+                        after: restored, as: node, in: directory, keyFile: serviceKeyPath ?? sealPath,
+                        pausedRegions: regions))
         }
 
         private func pausedText(_ regions: [String]) -> String {
@@ -169,14 +169,22 @@ extension SnapshotCommands {
 
         /// Scripts take the commands from the ends of the lines.
         private func nextSteps(
-            after restored: RestoreResult, in directory: DataDirectory, startCommand: String, pausedRegions: [String]
+            after restored: RestoreResult, as node: FirstNode, in directory: DataDirectory, keyFile: String,
+            pausedRegions: [String]
         ) -> String {
             let target = "--data-dir DIRECTORY"
+            let startCommand = directory.startCommand(
+                sealKeyFile: keyFile, api: node.apiAddress, peers: node.peerAddress)
+            let startsAsService = keyFile == directory.packagedSealKeyFile
             let lines: [String?] = [
                 "This is node \(restored.node), and the only one. Rotations are paused, as are functions, scheduled "
                     + "deletions and notifications.",
                 pausedText(pausedRegions),
                 "1. Start it with: \(startCommand)",
+                !startsAsService
+                    ? "   That command is incomplete, since a backup has no settings. Except in a rehearsal, use your\n"
+                        + "   usual options: above all the addresses, and --snapshot-directory or --snapshot-url."
+                    : nil,
                 seal.shares.hasShareSource && !directory.isPackageDefault
                     ? "   Then open it with: conclave operator open --shares \(target)" : nil,
                 "2. If the original is gone for good, resume this cluster"

@@ -25,10 +25,12 @@ package struct BackupSurvey: Encodable, Sendable {
     private let verdict: FormerBackupVerdict?
     /// Lets the cluster repeat the comparison.
     private let record: RecoveryRecord
+    /// The directory of the node that a restore would replace.
+    private let directory: DataDirectory
 
     /// - Parameter flags: The command's settings for the store. Without them it is the one that the node last had.
     /// - Parameter node: The stopped node's data directory.
-    /// - Parameter scratch: Where the states that are compared may take space.
+    /// - Parameter scratch: The recovered or salvaged node's directory, where the states that are compared take space.
     package init(
         of store: StateStore, at fork: RecoveryRecord.Fork, isSalvage: Bool, flags: [String: String],
         node: DataDirectory, scratch: DataDirectory, sealKeyFile: String, now: Timestamp
@@ -63,6 +65,7 @@ package struct BackupSurvey: Encodable, Sendable {
         }
         if case .notNewer(let time) = verdict { record.backup?.comparedUntil = time }
         self.record = record
+        directory = scratch
     }
 
     package var evidence: RecoveryFacts.Evidence { verdict?.evidence ?? .nothingNewer }
@@ -112,7 +115,7 @@ package struct BackupSurvey: Encodable, Sendable {
         case .newer(_, let newer):
             "The backup series \(newer.series) is newer than this node"
                 + (newer.problem.map { ", and cannot be compared fully: \($0)" } ?? "") + ".\n" + newer.lost.text()
-                + "\nTo keep these changes, restore that series instead:\n  \(newer.restoreCommand)\n"
+                + "\nTo keep these changes, restore that series instead:\n\(newer.restoreSteps(replacing: directory))"
                 + "Then keep all old nodes stopped: they would serve clients beside the restored cluster.\n"
                 + "\nIf you go on with this node instead, the cluster serves old values and accepts revoked access keys. It reports "
                 + "cluster-reverted until you run 'conclave operator resume'.\n"

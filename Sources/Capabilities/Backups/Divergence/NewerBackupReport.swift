@@ -1,3 +1,5 @@
+internal import CommandLine
+package import Operator
 package import Replicas
 
 /// What a reverted cluster lacks of the backup series that it had written before.
@@ -25,5 +27,27 @@ package struct NewerBackupReport: Codable, Equatable, Sendable {
         self.lost = lost
         self.changedHere = changedHere
         self.problem = problem
+    }
+
+    /// Returns the commands that restore the series in place of the node in `directory`, as indented lines.
+    ///
+    /// The package's service has a fixed directory and seal key. Its old data is therefore moved aside, and the restore
+    /// names neither.
+    package func restoreSteps(replacing directory: DataDirectory) -> String {
+        guard directory.isPackaged,
+            let localOptions = restoreCommand.firstRange(of: " --seal-key-file ")
+                ?? restoreCommand.firstRange(of: " --data-dir ")
+        else { return "  \(restoreCommand)\n" }
+        let aside = "/var/lib/conclave-survivor"
+        let keepKey = directory.packagedSealKeyFile == directory.path + "/seal.key" ? " ! -name seal.key" : ""
+        return """
+              sudo systemctl stop \(PackagedNode.serviceName) &&
+              sudo mkdir -m 700 \(aside) &&
+              sudo find \(directory.path.asShellWord) -mindepth 1 -maxdepth 1\(keepKey) -exec mv -t \(aside) {} + &&
+              sudo \(restoreCommand[..<localOptions.lowerBound])
+            Before you run these commands, read docs/run/emergencies.md#if-the-backup-is-newer if you need the old \
+            audit trail, have replaced the key file with another seal, or have no tls-names in the settings.
+
+            """
     }
 }

@@ -74,8 +74,10 @@ struct OperatorResume: AsyncParsableCommand {
         }
         if once, !plan.isCopy, !plan.resumesRotations { return node.printSuccess("This cluster is already resumed.") }
         if isText {
+            let directory = try node.directory
             FileHandles.print(
-                try node.directory.fillingIn(plan.text) + (plan.hasChanges ? "This is plan \(plan.plan).\n" : ""))
+                directory.fillingIn(plan.text(for: directory)) + (plan.hasChanges ? "This is plan \(plan.plan).\n" : "")
+            )
         } else if !confirmation.isConfirmed || !plan.hasChanges {
             FileHandles.print(JSONText.line(Output(plan: plan, isDone: !plan.hasChanges)))
         }

@@ -1,8 +1,9 @@
 internal import Backups
+internal import Operator
 internal import Replicas
 
 extension ResumePlan {
-    var text: String {
+    func text(for directory: DataDirectory) -> String {
         guard hasChanges else { return "No restore has paused anything in this cluster. There is nothing to resume.\n" }
         var text = clockJump?.text ?? ""
         if let formerMembers { text += formerMembers.rescue + "\nThis command takes nothing from them.\n" }
@@ -43,7 +44,8 @@ extension ResumePlan {
             if !regions.isEmpty { text += "A region that still reaches the original will refuse the resume.\n" }
         }
         if let rejectedBy { text += "Region \(rejectedBy) last reported another cluster in this place.\n" }
-        text += regions.map { $0.text(isReverted: isReverted == true) }.joined() + (newerBackup?.text ?? "")
+        text += regions.map { $0.text(isReverted: isReverted == true) }.joined()
+        text += newerBackup?.text(for: directory) ?? ""
         if hasUncomparedBackup == true {
             text += "The backup has not been compared yet, and may have values and revocations that this cluster "
             text += "lacks. Make sure that the leader can read it, and run this command again.\n"
@@ -108,7 +110,7 @@ extension ResumePlan {
 }
 
 extension NewerBackupReport {
-    fileprivate var text: String {
+    fileprivate func text(for directory: DataDirectory) -> String {
         guard losesChanges else { return "The backup series \(series) has nothing else that this cluster lacks.\n" }
         var text = "The backup series \(series) is newer than this cluster"
         text += problem.map { ", and cannot be compared fully: \($0)" } ?? ""
@@ -118,10 +120,10 @@ extension NewerBackupReport {
         }
         guard laterWriteAt == nil else {
             return text + "\nThe original has these changes. Only if it has been lost since, stop this cluster and "
-                + "restore that series:\n  \(restoreCommand)\n" + changedHereText
+                + "restore that series:\n" + restoreSteps(replacing: directory) + changedHereText
         }
         text += "\nTo recover these changes, do not go on. Stop this cluster, and restore that series:\n"
-        text += "  \(restoreCommand)\n" + changedHereText
+        text += restoreSteps(replacing: directory) + changedHereText
         guard lost.contains(where: { $0.effects.contains(.valueLost) }) else { return text }
         return text + "To keep this cluster, copy single values from the snapshot in that command:\n"
             + "  conclave operator snapshot restore-secret NAME --from SNAPSHOT --at latest --as NEW_NAME "
