@@ -100,6 +100,17 @@ def test_a_rejoin_right_after_the_start_finds_the_takeover(fail_over) -> None:
     wait_for_value(regions.home, SECRET, "1")
 
 
+def test_a_rejoin_warns_if_the_other_region_cannot_be_asked(fail_over) -> None:
+    regions = fail_over()
+    regions.away.kill()
+    regions.start(regions.home)
+    output = regions.region_command(regions.home, "rejoin", AWAY, "--accept-data-loss")
+    assert f"Region {AWAY} could not be asked" in output and "Nothing here waits" not in output
+    assert regions.region_json(regions.home, "rejoin", AWAY)["is_takeover_unknown"]
+    regions.start(regions.away)
+    assert "This region has rejoined" in regions.region_command(regions.home, "rejoin", AWAY, "--accept-data-loss")
+
+
 def test_a_paused_link_that_hides_the_takeover_is_refused_too(fail_over) -> None:
     regions = fail_over(is_paused=True)
     regions.start(regions.home)

@@ -186,7 +186,8 @@ def test_rejoin_says_that_no_root_key_remains(standby: Regions) -> None:
     standby.cut()
     operator(standby.home, "account", "root-key", ACCOUNT, "--disable", ACCESS_KEY_ID)
     promote_and_heal(standby)
-    assert "keep no root key" in conclave("region", "rejoin", AWAY, "--data-dir", standby.home.data).stdout
+    plan = conclave("region", "rejoin", AWAY, "--data-dir", standby.home.data).stdout
+    assert "keep no root key" in plan and "0 secrets" not in plan and "NEVER ARRIVED" not in plan
 
 
 def test_accounts_without_a_home_are_a_finding_until_a_promotion(standby: Regions, tmp_path: Path) -> None:

@@ -58,6 +58,8 @@ struct RegionRejoin: RegionPlan, Sendable {
     var endsSessions: Bool?
     /// True if the other region says that it has taken over, and its announcement has not arrived; otherwise nil.
     var isTakeoverPending: Bool?
+    /// True if the other region could not be asked whether it has taken over; otherwise nil.
+    var isTakeoverUnknown: Bool?
 
     /// Reads every replaced secret and parameter, so it blocks the calling thread.
     init(_ rejoin: RejoinPlan, region: String, isDone: Bool, in store: StateStore) throws {
@@ -89,6 +91,9 @@ struct RegionRejoin: RegionPlan, Sendable {
         isHomeSuperseded = home?.region == region && home?.isTakenOver == true
         hasRejoined =
             try isEmpty && store.replicas.follows(region, sinceEpoch: max(record?.lastPromotion?.epoch ?? 0, 1))
+        if isEmpty, hasRejoined != true, isCopy != true, try store.standby.hasUndeliveredTakeover(by: region) {
+            isTakeoverPending = true
+        }
         let announcedRules = try store.standby.records(.incoming).first { $0.region == region }?.rules ?? []
         let localRules = try store.standby.records(.outgoing).first { $0.region == region }?.rules ?? []
         unmatchedRules = localRules.filter { !isEmpty && !announcedRules.contains($0) }
@@ -145,13 +150,19 @@ struct RegionRejoin: RegionPlan, Sendable {
             + "switch-over can bring them back to \(region). To remove them, run here:\n" + commands.joined()
     }
 
+    private var accountsOnlyText: String { "The accounts here will follow region \(region).\n" }
+
     private var emptyPlanText: String {
-        guard isHomeSuperseded != true else { return "The accounts here will follow region \(region).\n" }
+        guard isHomeSuperseded != true else { return accountsOnlyText }
         guard isTakeoverPending != true else {
             return "Warning: Region \(region) has taken over, but its announcement has not arrived, so nothing can "
                 + "rejoin yet. Check the link with 'conclave region list' in both regions, and run this command again.\n"
         }
-        let text = "Nothing here waits to rejoin region \(region).\n"
+        let text =
+            isTakeoverUnknown == true
+            ? "Warning: Region \(region) could not be asked whether it has taken over, so nothing can rejoin yet. If "
+                + "it was promoted, check the link with 'conclave region list' in both regions, and run this command again.\n"
+            : "Nothing here waits to rejoin region \(region).\n"
         guard hasRejoined != true else { return text + "This region has already rejoined it.\n" }
         guard let lastPromotion, let localRegion else { return text }
         return text + "This region took over from \(region) at \(lastPromotion.at). "
@@ -176,10 +187,14 @@ struct RegionRejoin: RegionPlan, Sendable {
         let accountsText = accounts.map {
             "The users, roles and policies of the account \($0) will be as region \(region) has them.\n"
         }.joined()
+        if secrets.isEmpty, (parameters ?? []).isEmpty { return accounts.isEmpty ? accountsOnlyText : accountsText }
         if isDone {
             let removesVersions = secrets.contains { $0.removedVersions?.isEmpty != true }
             return (removesVersions ? table : "") + "\(secretCountText) here will follow region \(region).\n"
                 + accountsText
+        }
+        guard !secrets.isEmpty else {
+            return "Region \(region) has taken over \(secretCountText).\n" + parametersText + accountsText
         }
         let historyText =
             keepsHistory == true

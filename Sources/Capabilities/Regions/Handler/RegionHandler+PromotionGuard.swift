@@ -18,7 +18,7 @@ extension RegionHandler {
         guard try question != nil || isKnownTakeover(by: region),
             try await IncumbentProbe(localCluster: localCluster, record: record, group: group).isAnswered()
         else { return }
-        if let question, try await !hasTakenOver(record.region, anyOf: question) { return }
+        if let question, try await hasTakenOver(record.region, anyOf: question) != true { return }
         let localRegion = store.scope.region
         throw CommandFailure(
             """

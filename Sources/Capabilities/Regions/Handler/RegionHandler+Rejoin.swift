@@ -8,8 +8,9 @@ internal import State
 /// Runs `conclave region rejoin`.
 extension RegionHandler {
     private static let rejoinAttemptsMax = 5
-    /// Longer than the longest delay between a region's attempts to reconnect.
-    private static let homeAnnouncementTimeout = Duration.seconds(8)
+    /// How long a rejoin waits for each announcement of a takeover. Longer than the longest delay between a region's
+    /// attempts to reconnect.
+    static let deliveryTimeout = Duration.seconds(8)
     static let copyReason =
         "this cluster is a restored copy or was reverted, and can rejoin only after 'conclave operator resume'"
 
@@ -37,7 +38,7 @@ extension RegionHandler {
     private func waitForClaims(from region: String) async throws {
         let store = localCluster.store
         guard try store.replicas.deliveryPermission(to: region).isAllowed else { return }
-        let deadline = localCluster.runtime.now + Self.homeAnnouncementTimeout
+        let deadline = localCluster.runtime.now + Self.deliveryTimeout
         while localCluster.runtime.now < deadline, try store.standby.hasUndeliveredTakeover(by: region) {
             try await localCluster.runtime.sleep(for: .milliseconds(100))
             await localCluster.handle.waitUntilVisibleOrStalled()
@@ -48,7 +49,7 @@ extension RegionHandler {
     /// the other region reconnects. A plan made in between would omit the accounts. After the timeout, a finding asks for
     /// a second rejoin if the announcement still arrives.
     private func waitForHomeAnnouncement(from region: String) async throws {
-        let deadline = localCluster.runtime.now + Self.homeAnnouncementTimeout
+        let deadline = localCluster.runtime.now + Self.deliveryTimeout
         while localCluster.runtime.now < deadline, let home = try localCluster.store.sharedAccounts.home(),
             home.region == localCluster.store.scope.region, home.sharedWithRegions.contains(region)
         {

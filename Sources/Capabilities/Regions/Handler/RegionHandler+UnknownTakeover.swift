@@ -7,20 +7,27 @@ internal import State
 extension RegionHandler {
     /// How long a region that cannot be dialled may take to announce its takeover, once it is known to be linked.
     private static let announcementTimeout = Duration.seconds(3)
-    /// Longer than the longest delay between a region's attempts to reconnect.
-    private static let deliveryTimeout = Duration.seconds(10)
+
+    enum TakeoverKnowledge {
+        /// The region has not taken over, or its announcement has arrived.
+        case current
+        /// The region says that it has taken over, and its announcement is still missing.
+        case pending
+        /// The region has neither answered nor announced a takeover.
+        case unknown
+    }
 
     /// Waits for the announcement of a takeover that `region` reports, so that a rejoin finds something to do.
-    ///
-    /// - Returns: False if `region` has taken over, and the announcement is still missing.
-    func waitForAnnouncedTakeover(by region: String) async throws -> Bool {
+    func waitForAnnouncedTakeover(by region: String) async throws -> TakeoverKnowledge {
         let store = localCluster.store
         guard let record = try store.replicas.region(region),
-            let question = try await questionForUnknownTakeover(by: region),
-            try await hasTakenOver(record.region, anyOf: question)
-        else { return true }
+            let question = try await questionForUnknownTakeover(by: region)
+        else { return .current }
+        guard let answer = try await hasTakenOver(record.region, anyOf: question) else { return .unknown }
+        guard answer else { return .current }
         let timeout = try store.replicas.deliveryPermission(to: region).isAllowed ? Self.deliveryTimeout : .zero
-        return try await localCluster.wait(for: timeout) { try isKnownTakeover(by: region) }
+        let isAnnounced = try await localCluster.wait(for: timeout) { try isKnownTakeover(by: region) }
+        return isAnnounced ? .current : .pending
     }
 
     func isKnownTakeover(by region: String) throws -> Bool {
@@ -41,7 +48,8 @@ extension RegionHandler {
         return question.isEmpty ? nil : question
     }
 
-    func hasTakenOver(_ region: Region, anyOf question: TakeoverQuestion) async throws -> Bool {
+    /// Returns nil if the region neither answers nor announces a takeover.
+    func hasTakenOver(_ region: Region, anyOf question: TakeoverQuestion) async throws -> Bool? {
         if !region.endpoints.isEmpty {
             let dialer = RegionDialer(localCluster: localCluster, region: region, group: group)
             // Error ignored: an older release refuses the question, so that only its announcement can tell.
@@ -49,6 +57,9 @@ extension RegionHandler {
                 return try answer || isKnownTakeover(by: region.name)
             }
         }
-        return try await localCluster.wait(for: Self.announcementTimeout) { try isKnownTakeover(by: region.name) }
+        let isAnnounced = try await localCluster.wait(for: Self.announcementTimeout) {
+            try isKnownTakeover(by: region.name)
+        }
+        return isAnnounced ? true : nil
     }
 }

@@ -36,7 +36,9 @@ struct PromoteRegionRequest: AdminRequest {
             movesHome: plan.movesHome, followers: plan.followingRegions, unpaired: plan.unpairedRegions,
             isPromoted: acceptsLoss, plan: RegionHandler.id(ofPlan: plan.digest), endsSwitchOver: plan.endsSwitchOver)
         if try node.store.standby.isStandby(of: region) { promotion.isStandby = true }
-        promotion.leavesRotationsDormant = try node.store.level() >= .v0_10
+        promotion.secretsWithoutRule = plan.replicasWithoutRule
+        let hasNoRule = !plan.replicas.isEmpty && plan.replicasWithoutRule == plan.replicas.count
+        promotion.leavesRotationsDormant = try node.store.level() >= .v0_10 && !hasNoRule
         if promotion.isEmpty {
             promotion.lastPromotion = try node.store.replicas.region(region)?.lastPromotion.map { .init($0) }
         }
@@ -73,7 +75,7 @@ struct RejoinRegionRequest: AdminRequest {
     func answer(on node: NodeContext) async throws -> RegionRejoin {
         let handler = try node.regionHandler()
         let keepsHistory = discardsHistory != true
-        let isInformed = try await handler.waitForAnnouncedTakeover(by: region)
+        let knowledge = try await handler.waitForAnnouncedTakeover(by: region)
         let plan =
             acceptsLoss
             ? try await handler.rejoin(region, keepingHistory: keepsHistory, plan: planID)
@@ -81,7 +83,8 @@ struct RejoinRegionRequest: AdminRequest {
         var rejoin = try await runBlocking { [store = node.store] in
             try RegionRejoin(plan, region: region, isDone: acceptsLoss, in: store)
         }
-        rejoin.isTakeoverPending = isInformed ? nil : true
+        if knowledge == .pending { rejoin.isTakeoverPending = true }
+        if knowledge == .unknown { rejoin.isTakeoverUnknown = true }
         if acceptsLoss { try await handler.waitForChanges(of: region) }
         return rejoin
     }
