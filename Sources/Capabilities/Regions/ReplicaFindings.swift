@@ -107,14 +107,17 @@ struct ReplicaFindings: Sendable {
         var advice = "Find the cause in the region's row: \(Self.listCommand)"
         if let contact = contactTracker[name], .now - contact.lastSuccessAt > Self.unreachableAfter {
             let fault = contact.lastFailure?.description ?? "does not answer"
+            let hasTakenOver = try awaitsRejoin(of: record)
+            let rejoinStep = "When \(name) is back, run 'conclave region rejoin \(store.scope.region)' there."
             let nextStep =
-                try awaitsRejoin(of: record)
-                ? "This region has taken over. When \(name) is back, run 'conclave region rejoin \(store.scope.region)' there."
+                hasTakenOver
+                ? "This region has taken over. \(rejoinStep)"
                     + (try store.standby.peers().contains(name)
                         ? " If it is lost for good, 'conclave region add \(name)' replaces it with a new cluster." : "")
                 : "It may still be serving its clients. Only if it is lost, take over with 'conclave region promote --from \(name)'."
+            let repair = "Start its nodes, or repair the network." + (hasTakenOver ? " \(rejoinStep)" : "")
             advice =
-                "Start its nodes, or repair the network. If all its addresses have changed, pair again, with 'conclave region token create' "
+                "\(repair) If all its addresses have changed, pair again, with 'conclave region token create' "
                 + "there and 'conclave region add \(name)' here. Then check the link: \(Self.listCommand)"
             findings.append(
                 Finding(

@@ -46,7 +46,8 @@ package enum ReplicasFindingCode: String, FindingCode {
                 fix: """
                     Bring back its nodes or the network. If all its addresses have changed, pair the regions again. \
                     If it is lost, [take \
-                    over](docs/run/emergencies.md#a-region-is-lost).
+                    over](docs/run/emergencies.md#a-region-is-lost). After a takeover, it must \
+                    [rejoin](docs/run/failover.md#fail-back) when it returns.
                     """)
         case .regionLagging:
             FindingEntry(

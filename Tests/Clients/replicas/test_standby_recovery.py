@@ -283,6 +283,7 @@ def test_advice_follows_the_steps_of_a_failover(regions: Regions) -> None:
         ARRIVES_SECONDS,
         "the advice to change",
     )
+    assert f"region rejoin {AWAY}" in wait_for_findings(away, "region-unreachable", 1)[0]["advice"]
 
     away.client().put_secret_value(SecretId="db", SecretString="2")
     regions.start(home)

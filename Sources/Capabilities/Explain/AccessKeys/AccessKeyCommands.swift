@@ -140,7 +140,8 @@ struct AccessKeyCommands: AsyncParsableCommand {
             throw CommandFailure(
                 "nothing was revoked: no user of your account at \(client.currentEndpoint(for: "iam").url) has the key "
                     + "\(id), or you lack iam:GetAccessKeyLastUsed; check your cluster and identity with "
-                    + "'conclave whoami', or ask an administrator to revoke that ID. For a root key, use 'conclave operator account root-key' on a node"
+                    + "'conclave whoami', or ask an administrator to revoke that ID. For a root key, use 'conclave operator account root-key' on a node. "
+                    + "If a standby answers, the key may exist only in its primary, and works there until that region rejoins or you revoke it there"
             )
         }
     }
