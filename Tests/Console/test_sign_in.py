@@ -166,7 +166,7 @@ def test_session_continues_without_a_majority_and_failed_revocation_is_shown(
     console.page.reload()
     assert_can_read(console, person)
     console.press("Sign out")
-    console.assert_text("The cluster has not revoked the session")
+    console.assert_text("could not confirm that the session is revoked")
     assert console.stored_session() is None
     check_accessibility(console, "sign-in-not-revoked")
 

@@ -69,9 +69,9 @@ function revocationNotice(revocation, revoke) {
   const tell = (error) => {
     if (!error) return fill(place, h("small", "The session is revoked."));
     if (error.code === "ExpiredToken") return fill(place, h("small", "The session had expired, and can no longer be revoked."));
-    const advice = h("p", "This browser has deleted its keys, but a copy of them would work until the session expires.");
+    const advice = h("p", "This browser has deleted its keys, but a copy of them may work until the session expires.");
     const again = form([], h("button", "Revoke again"), () => revoke().then(tell));
-    fill(place, notice("bad", "The cluster has not revoked the session.", advice, h("small", error.message || "The node does not answer."), again));
+    fill(place, notice("bad", "The console could not confirm that the session is revoked.", advice, h("small", error.message || "The node does not answer."), again));
   };
   revocation.then(tell);
   return place;
