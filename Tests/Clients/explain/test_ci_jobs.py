@@ -144,6 +144,12 @@ def test_only_an_administrator_learns_the_claim_and_only_of_a_signed_token(node,
     assert told_without_role == told and "The role does not exist" in explained
 
 
+def test_a_missing_claim_is_named_without_advice_on_the_provider(node, job_issuer, tmp_path):
+    runner, script = Repository(node, job_issuer).job(tmp_path, iat=None)
+    error = runner.attempt(script).stderr
+    assert "Missing a required claim: iat" in error and "add that claim" in error and "provider allow" not in error
+
+
 def test_a_pinned_id_stays(node, job_issuer):
     repository = Repository(node, job_issuer)
     assert "--repository-id" in repository.granted["warnings"][0]

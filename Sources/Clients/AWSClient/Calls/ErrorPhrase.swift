@@ -7,6 +7,7 @@ package enum ErrorPhrase: String {
     case noValue = "for staging label"
     case keyWithoutSecureString = "KeyId is required"
     case wrongRegion = "scoped to a valid region"
+    case missingClaim = "Missing a required claim"
     // The 503 of a superseded cluster, or of a region whose standby has taken over.
     case outdatedData = "so its data may be outdated"
     // Denials in the audit trail, whose released format has the cause only in the message.

@@ -70,7 +70,7 @@ package struct CredentialsFetcher: Sendable {
         case .job(let job):
             let token = try await job.fetch(account: role.account)
             do throws(ClientFailure) { return try await exchange(token) } catch {
-                throw job.advice(forErrorCode: error.code, token: token, account: role.account).map(error.withAdvice)
+                throw job.advice(for: error, token: token, account: role.account).map(error.withAdvice)
                     ?? error
             }
         default:

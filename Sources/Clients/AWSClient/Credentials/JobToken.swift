@@ -95,14 +95,16 @@ package enum JobToken: Equatable, Sendable {
         return token
     }
 
-    /// The next step after an error of STS. It is derived from the token alone, since the cluster tells a refused
+    /// The next step after an error of STS. It is derived from the error and the token, since the cluster tells a refused
     /// caller nothing about providers or policies.
-    func advice(forErrorCode code: String?, token: String, account: String) -> String? {
+    func advice(for failure: ClientFailure, token: String, account: String) -> String? {
         let payload = token.split(separator: ".").dropFirst().first.map(String.init) ?? ""
         let bytes = Base64URL.decode(payload.utf8.span.bytes) ?? []
         guard let issuer = (try? JSONReader.read(bytes.span.bytes))?["iss"]?.text else { return nil }
-        return switch code {
+        return switch failure.code {
         case "AccessDenied": "an administrator sees the cause with: conclave access explain --last-denied"
+        case "InvalidIdentityToken" where ErrorPhrase.missingClaim.occurs(in: failure.description):
+            "have the token's issuer add that claim"
         case "InvalidIdentityToken":
             "the token and the account's provider need the audience \(Self.audience(account: account)), and an "
                 + "operator must have run: conclave operator provider allow \(issuer.asOneLine.asShellWord)"
