@@ -136,6 +136,9 @@ def test_advised_option_for_a_protected_variable_keeps_the_others(node, file, na
     advice = re.search(r"conclave run(.*) -- PROGRAM.*NODE_OPTIONS:(.*)", done.stderr, re.S)
     variables = program_variables(node, *shlex.split(advice[1] + advice[2]))[0]
     assert (variables.get("A"), variables["NODE_OPTIONS"]) == ("", "x")
+    options = shlex.split(re.search(r"to set it, give (.*)", program_variables(node)[1])[1])
+    variables = program_variables(node, *shlex.split(advice[1]), *options)[0]
+    assert (variables.get("A"), variables["NODE_OPTIONS"]) == ("", "x")
 
 
 @LONG

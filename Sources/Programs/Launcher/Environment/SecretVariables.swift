@@ -20,6 +20,8 @@ struct SecretVariables: Sendable {
         var isNull = false
         /// The secret or parameter, if it was found by listing a folder or a path.
         var listedSource: ValueReference.Source?
+        /// The reference with which `--env` reads a listed secret or a member.
+        var envReference: ValueReference?
         var kind = Kind.explicit
         /// The secrets and parameters from which the value comes.
         var sourceARNs: Set<String> = []
@@ -126,10 +128,13 @@ struct SecretVariables: Sendable {
         let isInherited = inheritedNames.contains(variable)
         let isUnchanged =
             isInherited && Self.areEqual(EnvironmentVariables.secret(variable) ?? SecretBytes(utf8: ""), entry.value)
-        let envOption = rules.environment == nil ? "--env" : "--env and --environment"
         if VariableName.isProtected(variable) {
+            // Without --environment, --env would replace the project file.
+            let environmentOption = rules.environment.map { "--environment \($0.name.asShellWord) " } ?? ""
+            let assignment = entry.envReference.map { "\(variable)=\($0)".asShellWord.asOneLine }
             let advice =
-                entry.kind == .projectVariable ? "export it before 'conclave run'" : "name it with \(envOption)"
+                assignment.map { "give \(environmentOption)--env \($0)" }
+                ?? "put it into the environment of 'conclave run'"
             if !isUnchanged {
                 warnings.append("\(entry.origin) is left out: \(variable) can steer a program; to set it, \(advice)")
             }

@@ -75,10 +75,12 @@ struct VariableBuilder {
     private func memberEntries(of reference: ValueReference) throws(ClientFailure) -> [Entry] {
         let version = try versions.version(of: reference)
         let kind: Entry.Kind = Self.isLogin(version) ? .loginMember : .member
-        return try version.members().map {
-            Entry(
-                name: $0.name, value: $0.value, origin: Self.origin(reference, $0.name), isNull: $0.isNull, kind: kind,
-                sourceARNs: [version.arn])
+        return try version.members().map { member in
+            var envReference = reference
+            envReference.member = member.name
+            return Entry(
+                name: member.name, value: member.value, origin: Self.origin(reference, member.name),
+                isNull: member.isNull, envReference: envReference, kind: kind, sourceARNs: [version.arn])
         }
     }
 
@@ -98,7 +100,7 @@ struct VariableBuilder {
                     Entry(
                         name: String(reference.source.id.trimmingPrefix(prefix)),
                         value: try versions.value(of: reference), origin: origin, listedSource: reference.source,
-                        kind: .listed, sourceARNs: [version.arn]))
+                        envReference: reference, kind: .listed, sourceARNs: [version.arn]))
             } catch {
                 // Terraform, for one, creates a secret before it writes the first value.
                 guard error.code == "ResourceNotFoundException" else { throw error }
