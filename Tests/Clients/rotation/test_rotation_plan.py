@@ -79,6 +79,7 @@ def test_copies_are_refused_as_far_as_the_caller_may_read_them(node, sm, cli):
     deny(node, reader, "GetSecretValue", bare)
     refusal = cli.as_identity(reader).refusal("rotate", name, "--yes")
     assert direct in refusal and "--allow-copies" in refusal and bare not in refusal and stage not in refusal
+    assert "one JSON secret" in refusal and "one JSON secret" not in cli.refusal("rotate", name, "--yes")
     deny(node, reader, "GetSecretValue", name)
     assert "GetSecretValue" in cli.as_identity(reader).refusal("rotate", name, "--tls", "off")
 

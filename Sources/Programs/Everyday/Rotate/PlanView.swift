@@ -49,7 +49,8 @@ struct PlanView {
         ]
         let remedy =
             isSet("TakesAdministrator")
-            ? "To avoid that, store a database administrator's URL as a secret, and name that in --admin."
+            ? "To avoid that, store a database administrator's URL as a secret, and name that in --admin.\n"
+                + "           An administrator's secret that only rotations use needs no --admin."
             : "Only a login in one secret, such as a URL, can avoid that by alternating users."
         let logins =
             isSet("LoginsCanFail")
@@ -95,12 +96,18 @@ struct PlanView {
             case .copies:
                 "  \(copies.joined(separator: "\n  "))\nIf no program uses a copy, delete it or add --allow-copies. Otherwise give it "
                     + "a database user of its own"
-                    + (json["Login"]?["Shape"]?.text == "members" ? "." : ", or \(singleSecretAdvice)")
+                    + (canMergeCopies ? ", or \(singleSecretAdvice)" : ".")
             case .unfinished:
                 "Finish it with 'conclave secret rotate \(name)\(ConnectionFlags().suffix)', or end it with 'conclave rotation abandon \(name)\(ConnectionFlags().suffix)'."
             case .upgrade, nil: nil
             }
         return [refusal?["Message"]?.text?.asOneLine, remedy].compactMap { $0 }.joined(separator: "\n")
+    }
+
+    /// Whether one JSON secret could replace the login and its copies. A copy in another environment would stay behind.
+    private var canMergeCopies: Bool {
+        let folder = name.lastIndex(of: "/").map { String(name[...$0]) } ?? ""
+        return json["Login"]?["Shape"]?.text != "members" && copies.allSatisfy { $0.hasPrefix(folder) }
     }
 
     /// Starts from the stored values, since the imported file may have a password that has rotated since.
