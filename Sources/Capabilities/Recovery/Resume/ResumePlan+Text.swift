@@ -23,9 +23,9 @@ extension ResumePlan {
                 text += "If they are clones, the original may still run.\n"
             }
             if isContested == true { text += "Another cluster with this identity was seen running.\n" }
-            text += "A clone that ran while this cluster was down or cut off may have made the newer changes. In that "
-            text +=
-                "case, stop the clone, pass --keep-restored to discard its changes, and do not restore its backup.\n"
+            text += "A clone that ran while this cluster was down or cut off may have made the newer changes. "
+            text += "Only in that case, stop the clone, pass --keep-restored to discard its changes, "
+            text += "and do not restore its backup.\n"
         }
         if isReverted == true, regions.contains(where: { $0.state == .unreachable }) {
             text += "The values and revocations of a region that does not answer stay missing here.\n"
@@ -39,7 +39,7 @@ extension ResumePlan {
             text +=
                 isRecovered == true
                 ? "Go on only if the other old nodes are gone, stopped or superseded: "
-                : "This cluster will take the place of the original. Go on only if that is gone for good: "
+                : "This cluster will take the place of the original. Go on only if the original is gone for good: "
             text += "otherwise both change the same passwords.\n"
             if !regions.isEmpty { text += "A region that still reaches the original will refuse the resume.\n" }
         }
