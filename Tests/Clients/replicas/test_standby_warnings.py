@@ -129,6 +129,19 @@ def test_a_promotion_without_a_rule_names_the_three_settings(standby: Regions) -
     steps = standby.region_json(standby.away, "promote", "--from", HOME, "--accept-data-loss")["next_steps"]
     assert f"the address of this cluster, the region {AWAY}, and this CA" in steps[1]
     assert run_advice({"advice": steps[1]}) == Path(standby.away.ca_file).read_text()
+    assert "conclave secret rotate NAME" in str(steps) and "rotation resume" not in str(steps)
+
+
+def test_a_promotion_tells_dormant_rotations_from_those_that_it_turns_off(standby: Regions) -> None:
+    standby.region_command(standby.home, "standby", "add", AWAY, "--prefix", "prod/")
+    standby.home.client().create_secret(Name="prod/db", SecretString="value")
+    standby.create_replicated("db", "value")
+    standby.wait_until_delivered(standby.home)
+    standby.home.kill()
+    plan = standby.region_command(standby.away, "promote", "--from", HOME, "--dry-run")
+    assert "'conclave rotation resume' here.\nThat command skips 1 secret without a standby rule" in plan
+    steps = str(standby.region_json(standby.away, "promote", "--from", HOME, "--accept-data-loss")["next_steps"])
+    assert "conclave rotation resume" in steps and "for each secret without a standby rule" in steps
 
 
 def test_a_deny_of_only_the_primary_is_a_warning(regions: Regions) -> None:

@@ -29,6 +29,8 @@ struct RegionPromotion: RegionPlan, Sendable {
     var unpaired: [String]
     /// Whether rotations become dormant instead of disabled. Nodes of release 0.9.0 omit this field.
     var leavesRotationsDormant: Bool?
+    /// The number of secrets whose rotation is disabled in any case. Nodes before release 0.13.0 omit this field.
+    var secretsWithoutRule: Int?
     /// Whether this region is a standby of the lost one. Nodes before release 0.12.0 omit this field.
     var isStandby: Bool?
     /// What the promotion would lose. This and the warnings exist only in a standby's plan, and are not part of its ID.
@@ -96,13 +98,7 @@ struct RegionPromotion: RegionPlan, Sendable {
                 "Secrets and parameters that only this region has now are not copied until you add the rule with 'conclave region standby add \(region)'."
             )
         }
-        if replicas > 0, nextSteps == nil || leavesRotationsDormant != true {
-            lines.append(
-                leavesRotationsDormant == true
-                    ? "After the promotion, these secrets do not rotate until you run 'conclave rotation resume' here."
-                    : "A promotion switches the rotation of these secrets off. To switch it on again, call RotateSecret here."
-            )
-        }
+        if replicas > 0, nextSteps == nil { lines += rotationLines }
         if !isPromoted {
             lines.append("Changes that have not arrived here are lost.")
             lines.append(
@@ -127,6 +123,14 @@ struct RegionPromotion: RegionPlan, Sendable {
         }
         return (readiness.map { "What this region lacks:\n\($0.details.plainText)\n" } ?? "")
             + lines.map { $0 + "\n" }.joined()
+    }
+
+    private var rotationLines: [String] {
+        guard leavesRotationsDormant == true else { return ["The promotion turns off the rotation of these secrets."] }
+        let dormant = "After the promotion, these secrets do not rotate until you run 'conclave rotation resume' here."
+        guard let secretsWithoutRule, secretsWithoutRule > 0 else { return [dormant] }
+        let secrets = resourceCountText(secrets: secretsWithoutRule, parameters: 0)
+        return [dormant, "That command skips \(secrets) without a standby rule, whose rotation is turned off."]
     }
 }
 

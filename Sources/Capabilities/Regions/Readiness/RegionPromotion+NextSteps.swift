@@ -33,6 +33,12 @@ extension RegionPromotion {
         if replicas > 0, leavesRotationsDormant == true {
             steps.append("Once a runner runs here, resume the rotations: conclave rotation resume \(option)")
         }
+        if replicas > 0, leavesRotationsDormant != true || secretsWithoutRule ?? 0 > 0 {
+            let secrets = leavesRotationsDormant == true ? "each secret without a standby rule" : "each secret"
+            steps.append(
+                "Once a runner runs here, turn rotation on again for \(secrets) that rotated: "
+                    + "conclave secret rotate NAME --every SCHEDULE")
+        }
         if (try? node.store.replicas.region(region)) != nil {
             steps.append(
                 "When \(region) is back, keep the clients here, and run there: conclave region rejoin \(localRegion)")

@@ -48,6 +48,8 @@ package struct PromotionPlan: Sendable {
     /// The promotion's epoch, which is higher than every epoch that this region knows.
     package var epoch: UInt32 = 1
     package var replicas: [(account: AccountID, secret: SecretReference)] = []
+    /// How many of `replicas` lose their rotation, since no standby rule covers them.
+    package var replicasWithoutRule = 0
     package var parameters: [ParameterID] = []
     /// The ARNs of the parameters that are past their expiration, which is enforced once they are primaries.
     package var expiredParameters: [String] = []

@@ -83,7 +83,12 @@ package struct ReplicaQueries: Sendable {
             try forEachReplication(in: txn) { row in
                 guard case .replica(let origin) = row.replication, origin.region == region else { return }
                 highestEpoch = max(highestEpoch, origin.promotionEpoch)
-                if let (key, reference) = row.resource.secret { plan.replicas.append((key.account, reference)) }
+                if let (key, reference) = row.resource.secret {
+                    plan.replicas.append((key.account, reference))
+                    if try !store.standby.keepsRotation(of: row.resource, as: row.replication, in: txn) {
+                        plan.replicasWithoutRule += 1
+                    }
+                }
                 if case .parameter(let id, _) = row.resource { plan.parameters.append(id) }
                 if origin.isOrphaned { plan.orphans.append(row.resource.arn(in: store.scope)) }
                 otherRegions.formUnion(origin.otherReplicas.map(\.region))

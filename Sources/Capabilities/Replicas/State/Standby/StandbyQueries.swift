@@ -28,6 +28,16 @@ package struct StandbyQueries: Sendable {
         try records(direction, in: txn).first { $0.region == region } ?? StandbyRecord(region: region)
     }
 
+    /// Whether a takeover leaves the secret's rotation dormant, instead of turning it off.
+    func keepsRotation(
+        of secret: ReplicatedResource, as follower: SecretReplication, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> Bool {
+        guard let region = follower.primaryRegion else { return false }
+        if follower.isRuleReplica || follower.isDemoted(to: region) { return true }
+        if try record(.incoming, of: region, in: txn).covers(secret) { return true }
+        return try record(.outgoing, of: region, in: txn).covers(secret)
+    }
+
     /// The regions to which a rule replicates the resource.
     func regions(covering resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable) throws
         -> [String]

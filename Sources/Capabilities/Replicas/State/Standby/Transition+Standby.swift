@@ -240,10 +240,8 @@ extension Transition {
         let previous = try store.replicas.replication(of: resource.number, in: txn)
         let isTakenOver = replication.successor != nil
         guard isTakenOver || isPromotion && (replication.promotionEpoch > 0 || previous?.successor != nil),
-            let follower = isTakenOver ? replication : previous, let region = follower.primaryRegion,
-            try follower.isRuleReplica || follower.isDemoted(to: region)
-                || store.standby.record(.incoming, of: region, in: txn).covers(resource.id)
-                || store.standby.record(.outgoing, of: region, in: txn).covers(resource.id),
+            let follower = isTakenOver ? replication : previous,
+            try store.standby.keepsRotation(of: resource.id, as: follower, in: txn),
             let record = try store.secrets.record(key, in: txn)
         else { return nil }
         return (record, isTakenOver ? .takenOver : .primary)
