@@ -107,6 +107,7 @@ def test_a_rejoin_warns_if_the_other_region_cannot_be_asked(fail_over) -> None:
     output = regions.region_command(regions.home, "rejoin", AWAY, "--accept-data-loss")
     assert f"Region {AWAY} could not be asked" in output and "Nothing here waits" not in output
     assert regions.region_json(regions.home, "rejoin", AWAY)["is_takeover_unknown"]
+    assert "is not paired with eu-west-9" in regions.region_command(regions.home, "rejoin", "eu-west-9", "--dry-run")
     regions.start(regions.away)
     assert "This region has rejoined" in regions.region_command(regions.home, "rejoin", AWAY, "--accept-data-loss")
 

@@ -60,6 +60,8 @@ struct RegionRejoin: RegionPlan, Sendable {
     var isTakeoverPending: Bool?
     /// True if the other region could not be asked whether it has taken over; otherwise nil.
     var isTakeoverUnknown: Bool?
+    /// True if no paired region has that name; otherwise nil.
+    var isUnpaired: Bool?
 
     /// Reads every replaced secret and parameter, so it blocks the calling thread.
     init(_ rejoin: RejoinPlan, region: String, isDone: Bool, in store: StateStore) throws {
@@ -84,6 +86,7 @@ struct RegionRejoin: RegionPlan, Sendable {
         plan = RegionHandler.id(ofPlan: rejoin.digest)
         deleted = try store.replicas.deletionsAfterTakeover(by: region)
         let record = try store.replicas.region(region)
+        if record == nil { isUnpaired = true }
         isPaused = record?.isPaused
         localRegion = store.scope.region
         lastPromotion = record?.lastPromotion.map { .init($0) }
@@ -154,6 +157,10 @@ struct RegionRejoin: RegionPlan, Sendable {
 
     private var emptyPlanText: String {
         guard isHomeSuperseded != true else { return accountsOnlyText }
+        guard isUnpaired != true else {
+            return "Warning: This region is not paired with \(region), so nothing can rejoin it. Check the name with "
+                + "'conclave region list'.\n"
+        }
         guard isTakeoverPending != true else {
             return "Warning: Region \(region) has taken over, but its announcement has not arrived, so nothing can "
                 + "rejoin yet. Check the link with 'conclave region list' in both regions, and run this command again.\n"
