@@ -81,9 +81,14 @@ struct SecretUsageSummary: Encodable {
         return (cells.isEmpty ? [["", "", "0", ""]] : cells).map { [account, name, arn, "\(deleted == true)"] + $0 }
     }
 
-    /// Names the period at the end of the header, since scripts take every other line for a row.
+    /// Names the period at the end of the header, since scripts take every other line for a row. In a terminal that is
+    /// too narrow for that, the period goes above the table.
     static func table(_ headers: [String], _ rows: [[String]], period: String) -> String {
-        TextTable.text(headers, rows).replacing("\n", with: "  (\(period))\n", maxReplacements: 1)
+        let table = TextTable.text(headers, rows)
+        let header = table.prefix { $0 != "\n" }
+        let headerWithPeriod = "\(header)  (\(period))"
+        guard headerWithPeriod.count <= LineWrapping.outputWidth ?? .max else { return "Reads \(period):\n" + table }
+        return headerWithPeriod + table[header.endIndex...]
     }
 
     /// - Parameter period: Completes "No read is on record".
