@@ -152,6 +152,7 @@ def test_yes_never_replaces_accept_data_loss(program):
                 accepting.add(path)
     assert accepting == {
         *("apply", "operator undo", "operator resume", "region replaced restore", "secret rotate"),
+        "access key create",
         *("region add", "region remove", "region accounts leave", "region standby remove", "region standby detach"),
     }
 

@@ -123,7 +123,8 @@ def test_every_command_takes_parameters_or_says_that_it_does_not(own_node):
         is_selection = (option or argument["valueName"]) in ("secret", "--secret", "--read-secret", "--prefix")
         if is_selection and path not in take_parameters:
             file = "missing" if path.startswith("import") and path != "import vault" else ""
-            lines.append(f"{path} {REQUIRED.get(path, file) if option else ''} {option} ssm:/a")
+            date = "never" if path == "secret expires" else ""
+            lines.append(f"{path} {REQUIRED.get(path, file) if option else ''} {option} ssm:/a {date}")
     for line in lines:
         done = command(own_node, *line.split())
         assert done.returncode != 0 and "only secrets" in done.stderr, (line, done.stderr)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import subprocess
 import sys
@@ -107,12 +106,13 @@ def test_manual_recipe_for_human_users_works(node, sm, tmp_path):
     environment = {
         **node.client_environment(),
         "HOME": str(tmp_path),
-        "PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin",
+        "PATH": f"{Path(executable()).parent}:{Path(sys.executable).parent}:/usr/bin:/bin",
     }
     # The shared node may have these names already.
     suffix = new_name("")
+    output = ""
     for command in commands:
-        command = re.sub(r"-name (developers|ann)\b", rf"-name \g<1>{suffix}", command)
+        command = re.sub(r" (developers|ann)\b", rf" \g<1>{suffix}", command)
         done = subprocess.run(
             ["bash", "-c", command],
             env=environment,
@@ -122,7 +122,10 @@ def test_manual_recipe_for_human_users_works(node, sm, tmp_path):
             timeout=120,
         )
         assert done.returncode == 0, f"{command}\n{done.stderr}"
-    ann = Identity(node, "", json.loads(done.stdout)["AccessKey"]).sm
+        output += done.stdout
+    profile = dict(re.findall(r"(?m)^ *(aws_\w+) *= *(\S+)$", output))
+    key = {"AccessKeyId": profile["aws_access_key_id"], "SecretAccessKey": profile["aws_secret_access_key"]}
+    ann = Identity(node, "", key).sm
     own = ann.create_secret(Name=new_name("dev/"), SecretString="x")
     other = sm.create_secret(Name=new_name("prod/"), SecretString="x")
     assert [
