@@ -146,7 +146,9 @@ def test_cluster_loses_nothing_and_restarts_after_a_year_ahead(tmp_path, request
 
     nodes = [node for node in nodes if node.is_running][:3]
     jump_all_clocks(nodes, 40)
-    admin_output(first, "operator", "resume", "--accept-data-loss")
+    # The confirmation is refused until the node has seen that the majority's clocks have jumped too.
+    resume = ("operator", "resume", "--accept-data-loss")
+    wait_for(lambda: run_admin(first, *resume).returncode == 0, SECONDS, "the confirmation", every=0.5)
     wait_for(lambda: not files & audit_files(), SECONDS, "every node to prune by the confirmed time")
 
 

@@ -40,6 +40,13 @@ def run_commands(finding, primary):
     return commands
 
 
+def wait_for_session_from_away(regions):
+    """A region recognizes a second pairing only if it has sent something during the first, which takes a second."""
+    regions.create_replicated("detached", "1")
+    regions.away.client().stop_replication_to_replica(SecretId="detached")
+    wait_for(lambda: regions.status("detached") is None, ARRIVES_SECONDS, "the other region's notice", every=0.2)
+
+
 def wait_until_green(regions):
     wait_for(lambda: not warnings(regions.home) + warnings(regions.away), 60, "both regions to be green", every=1)
 
@@ -99,6 +106,7 @@ def test_the_replicas_follow_their_primary_again(shop_scene, is_promoted):
 @LONG
 def test_a_requested_replica_is_requested_again(standby):
     arn = standby.create_replicated("db", "1")["ARN"]
+    wait_for_session_from_away(standby)
     standby.region_command(standby.home, "remove", AWAY)
     standby.home.client().put_secret_value(SecretId="db", SecretString="2")
     standby.pair(standby.home, standby.away)
