@@ -23,6 +23,11 @@ extension NodeContext {
         }
         facts.accountsHome = home?.region
         facts.divergedAccounts = try store.standby.divergedAccounts(from: region)
+        if facts.divergedAccounts?.contains(where: \.isContested) == true,
+            try await runBlocking({ [store] in try store.standby.followsFormerPrimary(region) })
+        {
+            facts.followsFormerPrimary = true
+        }
         facts.supportsFailoverByName = try store.level() >= .v0_12
         facts.certificate = try certificateFacts()
         facts.keys = try await runBlocking { [store] in try keys ?? KeyFacts(in: store, for: region) }

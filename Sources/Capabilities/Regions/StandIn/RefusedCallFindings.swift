@@ -56,7 +56,7 @@ struct RefusedCallFindings {
             advice: cause.advice)
     }
 
-    /// - Parameter regionCauses: Caches the causes that hold for a whole region, since finding one takes a scan.
+    /// - Parameter regionCauses: Caches the causes that hold for a whole region or account, since finding one takes a scan.
     /// - Returns: Nil if the call would now be served.
     private func cause(of refusal: Refusal, _ regionCauses: inout [String: Cause]) throws -> Cause? {
         let name = refusal.region
@@ -65,7 +65,9 @@ struct RefusedCallFindings {
             return regionCauses[name]
         }
         guard try store.failoverRegions(sharing: refusal.account).contains(region) else {
-            return try cause(ofUnshared: refusal.account, with: name)
+            let key = "\(name) \(refusal.account)"
+            if regionCauses[key] == nil { regionCauses[key] = try cause(ofUnshared: refusal.account, with: name) }
+            return regionCauses[key]
         }
         return try refusal.item.flatMap { try cause(ofUnreached: $0, for: region) }
     }
@@ -153,15 +155,24 @@ struct RefusedCallFindings {
     private func cause(ofUnshared account: AccountID, with name: String) throws -> Cause {
         let home = try store.sharedAccounts.home()?.region ?? name
         let isContested = try store.sharedAccounts.syncStates().contains { $0 == (account, .contested) }
+        let promote = command("promote --from \(home)")
+        let advice: String
+        if !isContested {
+            advice =
+                "If \(home) runs and has this account, see that it shares its accounts and reaches this region. "
+                + "If it has no such account, set the clients' region to \(local). "
+                + "Only if it is lost, stop its nodes and run: " + promote
+        } else if try store.standby.followsFormerPrimary(home) {
+            advice =
+                "Take over the accounts too, since this region is the primary. \(home) must then rejoin: " + promote
+        } else {
+            advice =
+                "Set the clients' region to \(local), or give up this region's identities for those of \(home): "
+                + command("accounts replace \(account)")
+        }
         return Cause(
             subject: "account \(account) of region \(name)",
-            reason: "the account \(account) here does not follow \(home)",
-            advice: isContested
-                ? "Set the clients' region to \(local), or give up this region's identities for those of \(home): "
-                    + command("accounts replace \(account)")
-                : "If \(home) runs and has this account, see that it shares its accounts and reaches this region. "
-                    + "If it has no such account, set the clients' region to \(local). "
-                    + "Only if it is lost, stop its nodes and run: " + command("promote --from \(home)"))
+            reason: "the account \(account) here does not follow \(home)", advice: advice)
     }
 
     private func cause(ofUnreached item: ItemSelector, for region: FailoverRegion) throws -> Cause? {

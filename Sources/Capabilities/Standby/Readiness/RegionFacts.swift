@@ -101,6 +101,8 @@ package struct RegionFacts: Codable, Equatable, Sendable {
     package var accountsHome: String?
     /// The first accounts that a rule covers and that have diverged; nil if there are none, or before release 0.13.0.
     package var divergedAccounts: [DivergedAccount]?
+    /// True if an account is contested, and follows a region that this one has taken over from; otherwise nil.
+    package var followsFormerPrimary: Bool?
     package var primary: Primary?
     /// Whether all nodes accept calls for the other region. Releases before 0.12.0 omit this and the next two.
     package var supportsFailoverByName: Bool?

@@ -143,7 +143,10 @@ package struct StandbyComparison {
             "Accounts that have identities of their own in \(side.region), so that keys and rights do not follow, and "
                 + "calls for \(other) are refused: \(list(Set(contested.map(\.account))))."
                 + revokedKeysText(of: contested, other: other),
-            "conclave region accounts replace \(first.account.asShellWord) --data-dir DIRECTORY")
+            facts.followsFormerPrimary == true
+                ? "Take over the accounts too, since \(side.region) is the primary. \(other) must then rejoin once more: "
+                    + "conclave region promote --from \(other) --data-dir DIRECTORY"
+                : "conclave region accounts replace \(first.account.asShellWord) --data-dir DIRECTORY")
     }
 
     private func revokedKeysText(of accounts: [RegionFacts.DivergedAccount], other: String) -> String {

@@ -49,7 +49,7 @@ package enum StandbyGap: String, FindingCode {
                     """,
                 fix: """
                     Run `conclave region accounts share` in one, and `follow` in the other. For a contested account, \
-                    run `replace`.
+                    run `replace`, or `region promote` if the home is the former primary.
                     """)
         case .noRunner:
             FindingEntry(

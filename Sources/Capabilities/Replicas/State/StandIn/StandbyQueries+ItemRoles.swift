@@ -25,6 +25,15 @@ extension StandbyQueries {
         }
     }
 
+    /// Whether the accounts follow a region whose items this one has taken over. A contested account should then not be
+    /// replaced: the primary would lose its identities, and refuse changes to them. May scan all replicated items.
+    package func followsFormerPrimary(_ region: String) throws -> Bool {
+        guard try store.sharedAccounts.home()?.region == region, try store.replicas.region(region)?.lastPromotion != nil
+        else { return false }
+        let roles = try itemRoles(towards: region)
+        return roles.hasTakenOver && !roles.hasReplicas
+    }
+
     /// Whether the item exists here, and has its primary in another region.
     package func isReplica(_ item: ItemSelector) throws -> Bool {
         try store.environment.read { txn in
