@@ -22,6 +22,7 @@ extension NodeContext {
                 primary: try store.standby.primaryFacts(for: region, uncovered: uncovered))
         }
         facts.accountsHome = home?.region
+        facts.accountsEpoch = home?.promotionEpoch
         facts.divergedAccounts = try store.standby.divergedAccounts(from: region)
         if facts.divergedAccounts?.contains(where: \.isContested) == true,
             try await runBlocking({ [store] in try store.standby.followsFormerPrimary(region) })

@@ -99,6 +99,8 @@ package struct RegionFacts: Codable, Equatable, Sendable {
     package var sharesAccounts = false
     /// The home of this region's accounts, if any. Release 0.10.0 omits it.
     package var accountsHome: String?
+    /// The epoch of the takeover that made it the home. Releases before 0.13.0 omit it.
+    package var accountsEpoch: UInt32?
     /// The first accounts that a rule covers and that have diverged; nil if there are none, or before release 0.13.0.
     package var divergedAccounts: [DivergedAccount]?
     /// True if an account is contested, and follows a region that this one has taken over from; otherwise nil.

@@ -114,10 +114,17 @@ package struct StandbyComparison {
         }
     }
 
+    /// The home that one of the regions names. If they differ, that of the later takeover, and else the first by name.
+    private var knownHome: String? {
+        let regions = [primary.region, standby.region]
+        let claims = [primary, standby].compactMap(\.facts).filter { regions.contains($0.accountsHome ?? "") }
+        let epochs = claims.compactMap(\.accountsEpoch)
+        let latest = epochs.count == claims.count ? claims.filter { $0.accountsEpoch == epochs.max() } : claims
+        return latest.compactMap(\.accountsHome).min()
+    }
+
     private var accountItems: [StandbyReport.Item] {
-        let sides = [primary, standby]
         // Both directions of the rules must advise the same home.
-        let knownHome = sides.compactMap { $0.facts?.accountsHome }.filter(sides.map(\.region).contains).min()
         let home = knownHome ?? (hasReverseRules ? min(primary.region, standby.region) : primary.region)
         return [(primary, standby), (standby, primary)].compactMap { side, other in
             // A former home of release 0.10.0 reports that it shares nothing until it has rejoined.

@@ -56,6 +56,18 @@ struct StandbyReadinessTests {
         #expect(fixes[0].contains { $0.contains(homeOfB == "b" ? "follow b" : "share b") })
     }
 
+    @Test("of two homes, the fix keeps that of the later takeover", arguments: [nil, UInt32(1), 3])
+    func twoHomes(epochOfA: UInt32?) {
+        let findings = comparison { a, b in
+            a.facts?.accountsHome = "a"
+            a.facts?.accountsEpoch = epochOfA
+            b.facts?.sharesAccounts = false
+            b.facts?.accountsHome = "b"
+            b.facts?.accountsEpoch = 2
+        }.findings
+        #expect(findings.contains { $0.advice.contains(epochOfA == 1 ? "share a" : "follow a") })
+    }
+
     @Test("a standby that the last attempt did not reach is not ready, but that of a lost primary is")
     func contactFailure() {
         var inStandby = comparison()
