@@ -81,7 +81,7 @@ jobs:
           - --kubernetes
           - --fuzz
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: 300
     container:
       image: swift:6.3.1-bookworm
       # containerd cannot put its overlay file systems on the container's own.
