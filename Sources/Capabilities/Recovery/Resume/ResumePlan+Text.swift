@@ -39,7 +39,7 @@ extension ResumePlan {
             text +=
                 isRecovered == true
                 ? "Go on only if the other old nodes are gone, stopped or superseded: "
-                : "This cluster will take the place of the original. Go on only if the original is gone for good: "
+                : "This cluster will take the place of the original. Go on only if that is gone for good: "
             text += "otherwise both change the same passwords.\n"
             if !regions.isEmpty { text += "A region that still reaches the original will refuse the resume.\n" }
         }
