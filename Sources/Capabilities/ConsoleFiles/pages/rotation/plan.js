@@ -76,7 +76,8 @@ function outageNotice({ LoginsCanFail }) {
 
 /** @param {string[]} copies */
 function copiesNotice(copies) {
-  const advice = "Give each copy a database user of its own. A copy in the same folder can instead share one JSON secret with the login.";
+  const advice =
+    "Give each copy a database user of its own. A copy in the same folder can instead share one JSON secret with the login.";
   return notice("warn", "Copies of the password would stop working.", h("p", copies.join(", ")), h("p", advice));
 }
 
