@@ -112,20 +112,7 @@ package struct ClientFailure: Error, CustomStringConvertible {
     /// - Parameter advice: Shown if the certificate was issued by an unknown CA.
     package static func reason(_ error: any Error, advice: String) -> String {
         switch error {
-        case let error as TLSError where error.code == .closedInHandshake:
-            return "it closed the connection during the TLS handshake, as a load balancer does when no server behind "
-                + "it is up; check the address, and that the server runs"
-        case let error as TLSError:
-            guard case .peerCertificateRejected(let result) = error.code else { return error.description }
-            // OpenSSL's X509_V_ERR_ codes: 9 and 10 are "not yet valid" and "expired"; 62 and 64 are host name and IP
-            // address mismatches.
-            let remedy: String =
-                switch result {
-                case 9, 10: "check its dates, and the clock of this machine"
-                case 62, 64: "call the server by a name that is in its certificate"
-                default: ClientTLS.advice(advice, forIssuer: error.rejectedIssuer)
-                }
-            return "its certificate is not trusted (\(error.reason)); \(remedy)"
+        case let error as TLSError: return tlsReason(error, advice: advice)
         case let error as NIOConnectionError:
             if let first = error.connectionErrors.first { return reason(first.error, advice: advice) }
             return "no address of this name can be found"
@@ -135,6 +122,33 @@ package struct ClientFailure: Error, CustomStringConvertible {
         // NIO's own description would name the system calls that it made.
         case let error as IOError: return String(cString: strerror(error.errnoCode))
         default: return "\(error)"
+        }
+    }
+
+    private static func tlsReason(_ error: TLSError, advice: String) -> String {
+        let detail = error.reason.isEmpty ? "" : " (\(error.reason))"
+        switch error.code {
+        case .peerCertificateRejected(let result):
+            // OpenSSL's X509_V_ERR_ codes: 9 and 10 are "not yet valid" and "expired"; 62 and 64 are host name and IP
+            // address mismatches.
+            let remedy: String =
+                switch result {
+                case 9, 10: "check its dates, and the clock of this machine"
+                case 62, 64: "call the server by a name that is in its certificate"
+                default: ClientTLS.advice(advice, forIssuer: error.rejectedIssuer)
+                }
+            return "its certificate is not trusted\(detail); \(remedy)"
+        case .closedInHandshake:
+            return "it closed the connection during the TLS handshake, as a load balancer does when no server behind "
+                + "it is up; check the address, and that the server runs"
+        case .handshakeTimedOut:
+            return "it did not finish the TLS handshake in time; check that the server is neither frozen nor overloaded"
+        case .handshakeFailed, .noApplicationProtocol:
+            return "the TLS handshake failed\(detail); check the port, and the server's TLS settings"
+        case .protocolViolation:
+            return "the TLS connection ended with an error\(detail); see the server's log"
+        case .truncated: return "it closed the connection"
+        case .configuration: return "TLS cannot be set up\(detail); check this client's certificates and keys"
         }
     }
 }
