@@ -46,6 +46,8 @@ def test_the_finding_leads_back_from_left_accounts_while_both_regions_run(shop_s
     wait_for(
         lambda: "contested" in shop_scene.regions.region_command(shop_scene.away, "accounts", "show"), 30, "the account"
     )
+    shown = shop_scene.regions.region_command(shop_scene.away, "accounts", "show")
+    assert "accounts replace" in shown and f"region promote --from {HOME}" in shown
     assert shop_scene.follow_findings() == [f"accounts replace {ACCOUNT}"]
 
     assert switch_over(shop_scene.home, shop_scene.away).returncode == 0

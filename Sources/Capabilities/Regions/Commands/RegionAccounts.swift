@@ -65,5 +65,6 @@ struct RegionAccounts: Codable, Sendable {
         if contestedAccounts.isEmpty { return text }
         return text
             + "A contested account has identities of its own here, and does not follow until: conclave region accounts replace ACCOUNT\n"
+            + "If this region has taken over from \(home), keep its identities instead: conclave region promote --from \(home)\n"
     }
 }
