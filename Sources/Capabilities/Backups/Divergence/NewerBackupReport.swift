@@ -30,24 +30,41 @@ package struct NewerBackupReport: Codable, Equatable, Sendable {
     }
 
     /// Returns the commands that restore the series in place of the node in `directory`, as indented lines.
-    ///
-    /// The package's service has a fixed directory and seal key. Its old data is therefore moved aside, and the restore
-    /// names neither.
     package func restoreSteps(replacing directory: DataDirectory) -> String {
-        guard directory.isPackaged,
-            let localOptions = restoreCommand.firstRange(of: " --seal-key-file ")
-                ?? restoreCommand.firstRange(of: " --data-dir ")
-        else { return "  \(restoreCommand)\n" }
+        guard let serviceKeyFile = directory.packagedSealKeyFile else { return "  \(restoreCommand)\n" }
+        return packagedRestoreSteps(in: directory.path, serviceKeyFile: serviceKeyFile)
+    }
+
+    /// The package's service has a fixed directory, so the steps stop it and move its data aside. They do that only for
+    /// a series that the comparison could read.
+    func packagedRestoreSteps(in directory: String, serviceKeyFile: String) -> String {
+        let guide = "docs/run/emergencies.md#if-the-backup-is-newer"
+        guard problem == nil, let command = inPlaceCommand(serviceKeyFile: serviceKeyFile) else {
+            return "  sudo \(restoreCommand)\n"
+                + "That command only tries the restore. If it succeeds, restore in place as \(guide) describes.\n"
+        }
         let aside = "/var/lib/conclave-survivor"
-        let keepKey = directory.packagedSealKeyFile == directory.path + "/seal.key" ? " ! -name seal.key" : ""
+        let keepKey = serviceKeyFile == directory + "/seal.key" ? " ! -name seal.key" : ""
         return """
               sudo systemctl stop \(PackagedNode.serviceName) &&
               sudo mkdir -m 700 \(aside) &&
-              sudo find \(directory.path.asShellWord) -mindepth 1 -maxdepth 1\(keepKey) -exec mv -t \(aside) {} + &&
-              sudo \(restoreCommand[..<localOptions.lowerBound])
-            Before you run these commands, read docs/run/emergencies.md#if-the-backup-is-newer if you need the old \
-            audit trail, have replaced the key file with another seal, or have no tls-names in the settings.
+              sudo find \(directory.asShellWord) -mindepth 1 -maxdepth 1\(keepKey) -exec mv -t \(aside) {} + &&
+              sudo \(command)
+            Before you run these commands, read \(guide) if you need the old audit trail, have replaced the key \
+            file with another seal, or have no tls-names in the settings. If the restore fails, correct and repeat \
+            only the last command, or move the data back from \(aside).
 
             """
+    }
+
+    /// Returns `restoreCommand` without the directory, and without the service's own key file. A running node knows
+    /// that file as a credential of systemd, which is gone once the service has stopped.
+    private func inPlaceCommand(serviceKeyFile: String) -> Substring? {
+        guard let directoryOption = restoreCommand.ranges(of: " --data-dir ").last else { return nil }
+        let command = restoreCommand[..<directoryOption.lowerBound]
+        guard let keyOption = command.ranges(of: " --seal-key-file ").last else { return command }
+        let keyFile = command[keyOption.upperBound...]
+        let isServiceKey = keyFile == serviceKeyFile.shellQuoted || keyFile.hasPrefix("'/run/credentials/")
+        return isServiceKey ? command[..<keyOption.lowerBound] : command
     }
 }
