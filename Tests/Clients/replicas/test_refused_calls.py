@@ -47,12 +47,25 @@ def test_the_finding_leads_back_from_left_accounts_while_both_regions_run(shop_s
         lambda: "contested" in shop_scene.regions.region_command(shop_scene.away, "accounts", "show"), 30, "the account"
     )
     shown = shop_scene.regions.region_command(shop_scene.away, "accounts", "show")
-    assert "accounts replace" in shown and f"region promote --from {HOME}" in shown
+    assert "accounts replace" in shown and "promote" not in shown
     assert shop_scene.follow_findings() == [f"accounts replace {ACCOUNT}"]
 
     assert switch_over(shop_scene.home, shop_scene.away).returncode == 0
     shop_scene.regions.region_command(shop_scene.away, *LEAVE, "--yes")
     assert shop_scene.follow_findings() == [f"accounts share {HOME}"]
+
+
+@LONG
+def test_a_promoted_region_is_shown_how_to_keep_a_contested_account(shop_scene):
+    regions, away = shop_scene.regions, shop_scene.away
+    shop_scene.home.kill()
+    promote(regions)
+    regions.region_command(away, *LEAVE, "--yes")
+    regions.region_command(away, "accounts", "follow", HOME)
+    regions.start(shop_scene.home)
+    wait_for(lambda: "contested" in regions.region_command(away, "accounts", "show"), ARRIVES_SECONDS, "the account")
+    shown = regions.region_command(away, "accounts", "show")
+    assert f"region promote --from {HOME}" in shown and "accounts replace" not in shown
 
 
 @LONG

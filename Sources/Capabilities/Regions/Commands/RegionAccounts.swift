@@ -29,6 +29,8 @@ struct RegionAccounts: Codable, Sendable {
     /// True if the home has reported that it does not share its accounts with this region; otherwise nil.
     var hasHomeStopped: Bool?
     var accounts: [Row]
+    /// True if an account is contested, and `home` is a region that this one has taken over from; otherwise nil.
+    var followsFormerPrimary: Bool?
 
     init(_ shared: RegionHandler.SharedAccounts) {
         home = shared.home?.region
@@ -63,8 +65,11 @@ struct RegionAccounts: Codable, Sendable {
                 + "It has taken over from this one. No account can be changed here until: conclave region rejoin \(home)\n"
         }
         if contestedAccounts.isEmpty { return text }
+        if followsFormerPrimary == true {
+            return text + "A contested account has identities of its own here. This region is the primary, so take "
+                + "over the accounts too: conclave region promote --from \(home)\n"
+        }
         return text
             + "A contested account has identities of its own here, and does not follow until: conclave region accounts replace ACCOUNT\n"
-            + "If this region has taken over from \(home), keep its identities instead: conclave region promote --from \(home)\n"
     }
 }

@@ -2,6 +2,7 @@ internal import AuditRecords
 internal import CommandLine
 internal import Logging
 internal import Operator
+internal import Processes
 internal import RegionLinks
 internal import Replicas
 internal import State
@@ -12,7 +13,13 @@ struct ShowSharedAccountsRequest: AdminRequest {
     var auditFields: AuditFields? { nil }
 
     func answer(on node: NodeContext) async throws -> RegionAccounts {
-        RegionAccounts(try await node.regionHandler().accounts())
+        var accounts = RegionAccounts(try await node.regionHandler().accounts())
+        if let home = accounts.home, !accounts.contestedAccounts.isEmpty,
+            try await runBlocking({ [store = node.store] in try store.standby.followsFormerPrimary(home) })
+        {
+            accounts.followsFormerPrimary = true
+        }
+        return accounts
     }
 }
 
