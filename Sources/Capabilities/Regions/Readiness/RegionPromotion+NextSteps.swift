@@ -36,8 +36,8 @@ extension RegionPromotion {
         if replicas > 0, leavesRotationsDormant != true || secretsWithoutRule ?? 0 > 0 {
             let secrets = leavesRotationsDormant == true ? "each secret without a standby rule" : "each secret"
             steps.append(
-                "Once a runner runs here, turn rotation on again for \(secrets) that rotated: "
-                    + "conclave secret rotate NAME --every SCHEDULE")
+                "Once a runner runs here, turn rotation on again for \(secrets) that rotated. For a function of your own, "
+                    + "create it here and add --function: conclave secret rotate NAME --every SCHEDULE")
         }
         if (try? node.store.replicas.region(region)) != nil {
             steps.append(
