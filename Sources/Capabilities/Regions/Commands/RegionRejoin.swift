@@ -103,7 +103,7 @@ struct RegionRejoin: RegionPlan, Sendable {
             .map { .init(account: $0.account?.description, prefix: $0.prefix) }
     }
 
-    private var isEmpty: Bool {
+    var isEmpty: Bool {
         secrets.isEmpty && (parameters ?? []).isEmpty && accounts.isEmpty
             && !(differences ?? []).contains(where: \.isLoss)
     }

@@ -10,7 +10,7 @@ extension RegionHandler {
     private static let rejoinAttemptsMax = 5
     /// How long a rejoin waits for each announcement of a takeover. Longer than the longest delay between a region's
     /// attempts to reconnect.
-    static let deliveryTimeout = Duration.seconds(8)
+    private static let deliveryTimeout = Duration.seconds(8)
     static let copyReason =
         "this cluster is a restored copy or was reverted, and can rejoin only after 'conclave operator resume'"
 

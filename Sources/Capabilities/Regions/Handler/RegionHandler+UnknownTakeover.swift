@@ -7,6 +7,8 @@ internal import State
 extension RegionHandler {
     /// How long a region that cannot be dialled may take to announce its takeover, once it is known to be linked.
     private static let announcementTimeout = Duration.seconds(3)
+    /// How long replication may take to resume after a restart, and so to bring the first announcement.
+    private static let resumptionTimeout = Duration.seconds(10)
 
     enum TakeoverKnowledge {
         /// The region has not taken over, or its announcement has arrived.
@@ -25,7 +27,7 @@ extension RegionHandler {
         else { return .current }
         guard let answer = try await hasTakenOver(record.region, anyOf: question) else { return .unknown }
         guard answer else { return .current }
-        let timeout = try store.replicas.deliveryPermission(to: region).isAllowed ? Self.deliveryTimeout : .zero
+        let timeout = try store.replicas.deliveryPermission(to: region).isAllowed ? Self.resumptionTimeout : .zero
         let isAnnounced = try await localCluster.wait(for: timeout) { try isKnownTakeover(by: region) }
         return isAnnounced ? .current : .pending
     }

@@ -83,8 +83,9 @@ struct RejoinRegionRequest: AdminRequest {
         var rejoin = try await runBlocking { [store = node.store] in
             try RegionRejoin(plan, region: region, isDone: acceptsLoss, in: store)
         }
-        if knowledge == .pending { rejoin.isTakeoverPending = true }
-        if knowledge == .unknown { rejoin.isTakeoverUnknown = true }
+        // The announcement may have arrived after the wait, and before the plan.
+        if rejoin.isEmpty, knowledge == .pending { rejoin.isTakeoverPending = true }
+        if rejoin.isEmpty, knowledge == .unknown { rejoin.isTakeoverUnknown = true }
         if acceptsLoss { try await handler.waitForChanges(of: region) }
         return rejoin
     }
