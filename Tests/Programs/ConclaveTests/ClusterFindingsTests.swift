@@ -41,6 +41,15 @@ struct ClusterFindingsTests {
         #expect(found.map(\.advice) == ["Wait for node 3 to finish joining. A new node counts once it has caught up."])
     }
 
+    @Test func `a joining node that does not answer is not awaited`() {
+        let found = allFindings { status in
+            status.toleratedLosses = 0
+            status.nodes[2].voter = false
+            status.nodes[2].role = .unreachable
+        }
+        #expect(found.contains { $0.advice.hasPrefix("conclave cluster add") })
+    }
+
     @Test func `a healthy cluster has no findings`() { #expect(findings() == []) }
 
     @Test func `a cluster that cannot serve is critical`() {

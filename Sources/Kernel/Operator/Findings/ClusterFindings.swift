@@ -73,7 +73,7 @@ struct ClusterFindings {
         guard voters.allSatisfy({ $0.isReachable && $0.isInConsensus && $0.passesBarrier != false }) else {
             return "Fix the other findings on nodes. If there are none, wait for the nodes to catch up."
         }
-        let joiningNodes = status.nodes.filter { !$0.voter }.map(\.id)
+        let joiningNodes = status.nodes.filter { !$0.voter && !$0.mayBeLost }.map(\.id)
         guard !joiningNodes.isEmpty else { return "conclave cluster add --data-dir DIRECTORY" }
         return
             "Wait for \(Self.describeNodes(joiningNodes)) to finish joining. A new node counts once it has caught up."
