@@ -17,7 +17,7 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 
-from installation import output_of
+from installation import output_of, wait_until_serving
 from machine import ENVIRONMENT, Machine, run
 from support.waiting import wait_for
 
@@ -408,6 +408,27 @@ def test_restore_with_a_seal_key_continues_after_a_failure_and_restarts_without_
     assert as_client(second, created, "secret get token").strip() == "kept"
     assert "restored" in shell(second, "conclave status", check=False).stdout
     assert not shell(second, "find /var/lib/conclave ! -user conclave").stdout
+
+
+def test_steps_of_the_resume_restore_a_newer_backup_in_place(first):
+    shell(first, "mkdir /srv/backups")
+    created = set_up(first, f"{CREATE} --snapshot-directory /srv/backups")
+    back_up(first)
+    shell(first, "cp --archive /var/lib/conclave /srv/image; systemctl start conclave; conclave setup")
+    as_client(first, created, "secret set token", typed="only in the backup")
+    back_up(first)
+    shell(first, "find /var/lib/conclave -mindepth 1 -delete; cp --archive /srv/image/. /var/lib/conclave")
+    shell(first, "systemctl start conclave")
+
+    def printed_steps() -> re.Match | None:
+        plan = shell(first, "conclave operator resume --dry-run", check=False).stdout
+        return re.search(r"^(  sudo .* &&\n)+  sudo .*$", plan, flags=re.M)
+
+    shell(first, wait_for(printed_steps, 60, "the newer backup", every=0.5)[0])
+    shell(first, "systemctl start conclave")
+    wait_until_serving(first)
+    assert as_client(first, created, "secret get token").strip() == "only in the backup"
+    assert list((first.root / "var/lib/conclave-survivor").iterdir())
 
 
 def test_runner_without_a_sandbox_is_reported(first):
