@@ -30,7 +30,8 @@ struct RegionSimulationTests {
         ["upToDateSurvivor", "laggingSurvivor", "silentRegion", "losslessRecovery", "revertedSurvivor"],
         ["olderDisks", "revertedDisks", "acceptedRevert", "secretReplica", "parameterReplica"],
         SimulatedNetwork.Fault.allCases.map(\.rawValue), Cause.Kind.allCases.map(\.rawValue),
-        (0...UInt8.max).compactMap(Delivery.Kind.init).map { "\($0)" },
+        // A simulated cluster has no audit trail to ask about.
+        (0...UInt8.max).compactMap(Delivery.Kind.init).filter { $0 != .trail }.map { "\($0)" },
     ].flatMap { $0 }
 
     @Test("no seed breaks a rule")
