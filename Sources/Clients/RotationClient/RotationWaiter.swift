@@ -90,6 +90,18 @@ package struct RotationWaiter {
         }
     }
 
+    /// Whether an attempt of the unfinished rotation to `version` has failed since this waiter was created.
+    package func hasAttemptFailed(_ version: String) async -> Bool {
+        (try? await fetchStatus()).map { hasNewFailure(of: version, in: $0) } ?? false
+    }
+
+    private func hasNewFailure(of version: String, in status: JSONValue) -> Bool {
+        func failureCount(_ status: JSONValue?) -> Int {
+            status?["VersionId"]?.text == version ? status?["Failures"]?.integer(in: 0...Int.max) ?? 0 : 0
+        }
+        return failureCount(status) > failureCount(initialStatus)
+    }
+
     /// Takes the notes from the last attempt, which has repeated every step.
     private func notes(of version: String, in status: JSONValue) -> String? {
         let steps = status.list("Events").filter { $0["VersionId"]?.text == version && $0["Kind"]?.text == "stepDone" }
@@ -126,15 +138,12 @@ package struct RotationWaiter {
         func lastEvent(_ kind: String) -> JSONValue? {
             status.list("Events").last { $0["VersionId"]?.text == version && $0["Kind"]?.text == kind }
         }
-        func failureCount(_ status: JSONValue?) -> Int {
-            status?["VersionId"]?.text == version ? status?["Failures"]?.integer(in: 0...Int.max) ?? 0 : 0
-        }
         guard status["VersionId"]?.text == version else {
             if lastEvent("succeeded") != nil { return true }
             let reason = lastEvent("abandoned")?["Detail"]?.text ?? "\(showCommand) has its steps."
             throw ClientFailure("the rotation was abandoned: \(reason.asOneLine)")
         }
-        if failureCount(status) > failureCount(initialStatus), let event = lastEvent("stepFailed") {
+        if hasNewFailure(of: version, in: status), let event = lastEvent("stepFailed") {
             throw ClientFailure(
                 "\(event["Step"]?.text ?? "a step") failed: \((event["Detail"]?.text ?? "").asOneLine)\n"
                     + (Self.lockoutWarning(for: secret, in: status).map { $0 + "\n" } ?? "")

@@ -115,6 +115,24 @@ def test_a_failure_has_its_cause_and_a_retry_finishes_the_same_rotation(node, cl
     assert sm.describe_secret(SecretId=name)["RotationRules"]["ScheduleExpression"] == "rate(6 hours)"
 
 
+@pytest.mark.parametrize("is_repaired", [True, pytest.param(False, marks=LONG)])
+def test_a_new_function_is_not_blamed_for_a_step_that_the_earlier_one_had_begun(node, cli, sm, secret, is_repaired):
+    name, earlier, function = secret["Name"], register(node), register(node)
+    sm.rotate_secret(SecretId=name, RotationLambdaARN=earlier)
+    step = Invocation(node, earlier)
+    with started(cli, "secret", "rotate", name, "--function", function) as process:
+        assert "under way already" in process.stderr.readline()
+        step.end(error="The earlier function is broken")
+        assert "with the new function" in process.stderr.readline()
+        if is_repaired:
+            run_steps(node, function)
+        else:
+            Invocation(node, function).end(error="The database is down")
+        status, output = finish(process)
+    assert (status == 0) == is_repaired and ("The database is down" in output) != is_repaired
+    assert "is broken" not in output
+
+
 @LONG
 def test_the_rotation_outlasts_a_missing_runner_a_timeout_and_ctrl_c(node, cli, secret):
     name, function = secret["Name"], register(node)

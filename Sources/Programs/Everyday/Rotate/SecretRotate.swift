@@ -87,10 +87,18 @@ struct SecretRotate: AsyncParsableCommand {
         }
         let waiter = try await RotationWaiter(secret: client.id, client: client.client)
         Interruption.startDeferring()
-        let token = try await start(with: function?.arn, schedule, &client, functionClient: setup.functionClient)
+        let (token, wasUnderWay) = try await start(
+            with: function?.arn, schedule, &client, functionClient: setup.functionClient)
         do {
-            let notes = try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) {
-                Interruption.isRequested
+            let notes: String?
+            do {
+                notes = try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) { Interruption.isRequested }
+            } catch {
+                // An attempt keeps the function that it began with, so its failure may say nothing about the new one.
+                guard wasUnderWay, let function, function.arn != metadata.json["RotationLambdaARN"]?.text,
+                    await waiter.hasAttemptFailed(token)
+                else { throw error }
+                notes = try await retry(token, with: function.arn, client, timeoutSeconds: timeoutSeconds)
             }
             if let notes { FileHandles.printToStandardError(notes) }
         } catch {
@@ -112,10 +120,23 @@ struct SecretRotate: AsyncParsableCommand {
         options.printResult(outcome, "Rotated \(outcome.name), version \(version).\(next)\n")
     }
 
-    /// Returns the rotation's token.
+    /// Starts the next attempt of a rotation that has failed, and returns the notes of its steps.
+    private func retry(_ token: String, with function: String, _ secret: SingleSecretClient, timeoutSeconds: Int)
+        async throws -> String?
+    {
+        let waiter = try await RotationWaiter(secret: secret.id, client: secret.client)
+        FileHandles.printToStandardError("That attempt has failed. Trying once more, with the new function.")
+        _ = try await secret.client.call("RotateSecret", isIdempotent: true) { json in
+            json.member("SecretId", secret.id)
+            json.member("ClientRequestToken", token)
+            json.member("RotationLambdaARN", function)
+        }.successBody()
+        return try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) { Interruption.isRequested }
+    }
+
     private func start(
         with function: String?, _ schedule: Schedule?, _ secret: inout SingleSecretClient, functionClient: APIClient
-    ) async throws -> String {
+    ) async throws -> (token: String, wasUnderWay: Bool) {
         let (client, id) = (secret.client, secret.id)
         func rotate(to version: String) async throws -> SecretsAnswer {
             // The token makes it safe to repeat the request.
@@ -149,6 +170,6 @@ struct SecretRotate: AsyncParsableCommand {
         if version != newVersion {
             FileHandles.printToStandardError("A rotation is under way already, so this command finishes that one.")
         }
-        return version
+        return (version, version != newVersion)
     }
 }
