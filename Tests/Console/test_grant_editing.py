@@ -73,7 +73,7 @@ def test_edit_of_a_policy_is_one_write(window, node, program, pattern):
     console.assert_text("The grant is saved.", f"Nothing that you can see matches {pattern}")
     assert patterns_of(node, program) == [pattern]
     console.go("overview")
-    console.assert_text(f"changed a grant of user {program} to read on {pattern}")
+    console.assert_text(f"changed a grant of the user {program} to read on {pattern}")
 
 
 def test_revocation_names_what_remains_and_outlasts_the_file(window, node, program, tmp_path):
@@ -129,7 +129,7 @@ def test_edit_says_that_a_file_manages_the_grant(window, node, name, tmp_path):
     console.assert_text("The grant is saved.")
     assert [(row["RequireMfa"], row["ManagedBy"]) for row in grants_of(node, name)] == [(True, ["production"])]
     console.go("overview")
-    console.assert_text(f"applied a file that added the grant to team {name}: read prod/*")
+    console.assert_text(f"applied a file that adds the grant to team {name}: read prod/*")
 
 
 def test_grant_to_a_repository_is_edited_and_revoked(window, node, provider):
@@ -170,4 +170,4 @@ def test_a_job_outside_its_grant_is_explained(window, node, tmp_path):
     check_accessibility(console, "audit-explain-token")
     console.press("Close")
     console.go("overview")
-    console.assert_text(f"created oidc-provider/{issuer.host}")
+    console.assert_text(f"created the identity provider {issuer.host}")
