@@ -155,8 +155,8 @@ def test_a_request_is_approved_used_and_ended(window, by_keyboard, node, provide
 
     auditor = sign_in_as_root(window().load("requests", request))
     auditor.follow("Audit records of this request")
-    expect(auditor.row("GetSecretValue")).to_contain_text(f"Request {request}")
-    expect(auditor.row("SignIn")).to_have_count(0)
+    expect(auditor.row(f"{team.dev}@example.org read {team.secret}")).to_contain_text(f"request {request}")
+    expect(auditor.row("signed in")).to_have_count(0)
 
 
 @LONG
