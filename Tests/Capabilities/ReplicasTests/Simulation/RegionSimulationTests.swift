@@ -30,8 +30,9 @@ struct RegionSimulationTests {
         ["upToDateSurvivor", "laggingSurvivor", "silentRegion", "losslessRecovery", "revertedSurvivor"],
         ["olderDisks", "revertedDisks", "acceptedRevert", "secretReplica", "parameterReplica"],
         SimulatedNetwork.Fault.allCases.map(\.rawValue), Cause.Kind.allCases.map(\.rawValue),
-        // A simulated cluster has no audit trail to ask about.
-        (0...UInt8.max).compactMap(Delivery.Kind.init).filter { $0 != .trail }.map { "\($0)" },
+        // The simulation has no API, so it has neither an audit trail nor failover calls to report.
+        (0...UInt8.max).compactMap(Delivery.Kind.init).filter { $0 != .trail && $0 != .failoverClients }
+            .map { "\($0)" },
     ].flatMap { $0 }
 
     @Test("no seed breaks a rule")

@@ -83,8 +83,6 @@ struct Cause {
             (kind, region, acceptedTimeline) = (.succession, name, timeline?.id)
         case let command as StandbyCommand:
             if case .storeIncomingRules(_, let number, _) = command { (kind, session) = (.delivery, number) }
-        case let command as StandInCommand:
-            if case .storeRemoteClients(_, let number, _) = command { (kind, session) = (.delivery, number) }
         default: break
         }
     }

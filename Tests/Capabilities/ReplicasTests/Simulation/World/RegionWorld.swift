@@ -202,10 +202,6 @@ final class RegionWorld: @unchecked Sendable {
         // Proposes what `StandbyGate` and `ReadinessReporter` do on a node that has started.
         cluster.commit(Command(StandbyRotationCommand.requestTakeoverCheck))
         cluster.commit(Command(ReadinessCommand(region: otherRegion(than: cluster), json: Array("{}".utf8))))
-        // Proposes what `FailoverClientTracker` does after a failover call.
-        let client = FailoverClient(arn: "client", address: "", lastCallAt: scheduler.wallTime)
-        let region = otherRegion(than: cluster)
-        cluster.commit(Command(StandInCommand.addClients(region: region, FailoverClients([client]))))
     }
 
     func cut(_ region: String, from other: String) {
