@@ -21,6 +21,7 @@ from support.outdated_data import health
 from support.pair_states import STATES, ServedPair
 from support.regions import AWAY, HOME
 from support.release import previous_executable
+from support.seals import wait_until
 from support.sign_in_providers import ScriptedProvider
 
 pytestmark = pytest.mark.about("replicas", "kernel")
@@ -93,6 +94,9 @@ def problems_of_run(pair: ServedPair, node: Node, name: str, words: list[str]) -
         yield f"has a usage error; correct its arguments in support/operator_commands.py; {said}"
     if name in INTENDED.values() and QUESTION.search(done.stdout):
         yield f"asks for consent, although stopping clients is its purpose; {said}"
+    if name == "operator close" and done.returncode == 0:
+        # The node restarts, and its admin socket answers the command before /health listens again.
+        wait_until(node, "closed")
     if pair.fingerprint() == before:
         return
     pair.is_changed = True

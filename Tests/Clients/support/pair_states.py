@@ -30,6 +30,16 @@ SHOP_COMMAND = "exec conclave run --environment prod --prefix ssm:/prod/web/ -- 
 QUIET_SECONDS = 0.2
 
 
+def modification_times(directory: Path) -> dict[str, int]:
+    times = {}
+    for file in directory.iterdir():
+        # A node writes a draft of a file, and renames it.
+        with suppress(FileNotFoundError):
+            if file.is_file():
+                times[file.name] = file.stat().st_mtime_ns
+    return times
+
+
 class ServedPair:
     """Two regions of one node each. The shop keeps its first settings: one name, both CAs, and the first region."""
 
@@ -100,7 +110,7 @@ class ServedPair:
             parts.append(health(node))
             with suppress(Refused):
                 parts.append([row.get("applied") for row in read_status(node.data)["nodes"]])
-            parts.append({file.name: file.stat().st_mtime_ns for file in node.data.iterdir() if file.is_file()})
+            parts.append(modification_times(node.data))
         return parts
 
     def _links(self) -> list[dict]:
