@@ -29,6 +29,14 @@ package struct NewerBackupReport: Codable, Equatable, Sendable {
         self.problem = problem
     }
 
+    /// Says when to stop a running cluster that the restore replaces. A series that could not be compared may not
+    /// restore either, and then the cluster must still serve.
+    package var stopInstruction: String {
+        let stop = "all nodes of this cluster, since they would serve clients beside the restored one"
+        guard problem != nil else { return "Stop \(stop). Then restore that series on this node:\n" }
+        return "Restore that series on this node while the cluster runs. Only if that works, stop \(stop):\n"
+    }
+
     /// Returns the commands that restore the series in place of the node in `directory`, as indented lines.
     package func restoreSteps(replacing directory: DataDirectory) -> String {
         guard let serviceKeyFile = directory.packagedSealKeyFile else { return "  \(restoreCommand)\n" }
@@ -41,7 +49,8 @@ package struct NewerBackupReport: Codable, Equatable, Sendable {
         let guide = "docs/run/emergencies.md#if-the-backup-is-newer"
         guard problem == nil, let command = inPlaceCommand(serviceKeyFile: serviceKeyFile) else {
             return "  sudo \(restoreCommand)\n"
-                + "That command only tries the restore. If it succeeds, restore in place as \(guide) describes.\n"
+                + "That command only tries the restore. If it succeeds, delete NEW_DIRECTORY, and restore in place as "
+                + "\(guide) describes.\n"
         }
         let aside = "/var/lib/conclave-survivor"
         let keepKey = serviceKeyFile == directory + "/seal.key" ? " ! -name seal.key" : ""

@@ -118,14 +118,11 @@ extension NewerBackupReport {
         if lost.contains(where: { $0.effects.contains(.accessKeyRevived) }) {
             text += "\nThis cluster accepts the revoked access keys NOW, also before a resume. Revoke them here.\n"
         }
+        let steps = stopInstruction + restoreSteps(replacing: directory) + changedHereText
         guard laterWriteAt == nil else {
-            return text + "\nThe original has these changes. Only if it has been lost since, stop all nodes of "
-                + "this cluster, and restore that series on this node:\n" + restoreSteps(replacing: directory)
-                + changedHereText
+            return text + "\nThe original has these changes. Take these steps only if it has been lost since. " + steps
         }
-        text += "\nTo recover these changes, do not go on. Stop all nodes of this cluster, since they would serve "
-        text += "clients beside the restored one. Then restore that series on this node:\n"
-        text += restoreSteps(replacing: directory) + changedHereText
+        text += "\nTo recover these changes, do not go on. " + steps
         guard lost.contains(where: { $0.effects.contains(.valueLost) }) else { return text }
         return text + "To keep this cluster, copy single values from the snapshot in that command:\n"
             + "  conclave operator snapshot restore-secret NAME --from SNAPSHOT --at latest --as NEW_NAME "
