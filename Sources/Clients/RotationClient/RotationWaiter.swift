@@ -57,11 +57,14 @@ package struct RotationWaiter {
         let start = ContinuousClock.now
         var lastChange = (step: String?.none, time: start)
         var lastFailure: ClientFailure?
+        // Whatever ends the wait must also report a lockout, which an earlier attempt may have caused.
+        var lockoutLine = ""
         while true {
             let now = ContinuousClock.now
             do throws(ClientFailure) {
                 if let status = try await fetchStatus() {
                     if try hasSucceeded(version, in: status) { return notes(of: version, in: status) }
+                    lockoutLine = Self.lockoutWarning(for: secret, in: status).map { "\n" + $0 } ?? ""
                     let step = status["Step"]?.text
                     if status["State"]?.text != "waiting" || step != lastChange.step {
                         // The first step has waited since the start, however long the first response took.
@@ -71,7 +74,7 @@ package struct RotationWaiter {
                     guard now - lastChange.time < min(Self.claimTimeout, .seconds(timeoutSeconds)) else {
                         throw ClientFailure(
                             "no runner has fetched the rotation, which stays queued; start 'conclave function runner' "
-                                + "with a key of this account")
+                                + "with a key of this account" + lockoutLine)
                     }
                 } else if try await isCurrent(version) {
                     return nil
@@ -82,12 +85,18 @@ package struct RotationWaiter {
                 guard error.isRetryable else { throw CommandFailure(error.description) }
                 lastFailure = error
             }
-            if isInterrupted() { throw unfinished("interrupted") }
+            if isInterrupted() { throw unfinished("interrupted", lockoutLine) }
             guard now - start < .seconds(timeoutSeconds) else {
-                throw unfinished("no result after \(timeoutSeconds) s" + (lastFailure.map { " (\($0))" } ?? ""))
+                let failure = lastFailure.map { " (\($0))" } ?? ""
+                throw unfinished("no result after \(timeoutSeconds) s" + failure, lockoutLine)
             }
             try await Task.sleep(for: min(.milliseconds(100) + (.now - start) / 10, .seconds(1)))
         }
+    }
+
+    /// Returns the function of the attempt at `version` that was in progress when this waiter was created.
+    package func functionInProgress(for version: String) -> String? {
+        initialStatus?["VersionId"]?.text == version ? initialStatus?["AttemptLambdaARN"]?.text : nil
     }
 
     /// Whether an attempt of the unfinished rotation to `version` has failed since this waiter was created.
@@ -116,10 +125,10 @@ package struct RotationWaiter {
 
     private var showCommand: String { "'conclave rotation show \(secret)\(ConnectionFlags().suffix)'" }
 
-    private func unfinished(_ cause: String) -> CommandFailure {
+    private func unfinished(_ cause: String, _ lockoutLine: String) -> CommandFailure {
         let right = initialStatus == nil ? " and errors to a caller with conclave:DescribeRotation" : ""
         return CommandFailure(
-            "\(cause); the rotation continues in the cluster, and \(showCommand) shows its state\(right)")
+            "\(cause); the rotation continues in the cluster, and \(showCommand) shows its state\(right)\(lockoutLine)")
     }
 
     private func fetchStatus() async throws(ClientFailure) -> JSONValue? {

@@ -116,12 +116,18 @@ def test_a_failure_has_its_cause_and_a_retry_finishes_the_same_rotation(node, cl
 
 
 @pytest.mark.parametrize("is_repaired", [True, pytest.param(False, marks=LONG)])
-def test_a_new_function_is_not_blamed_for_a_step_that_the_earlier_one_had_begun(node, cli, sm, secret, is_repaired):
+@pytest.mark.parametrize("is_rerun", [False, pytest.param(True, marks=LONG)])
+def test_a_new_function_is_not_blamed_for_a_step_that_the_earlier_one_had_begun(
+    node, cli, sm, secret, is_repaired, is_rerun
+):
     name, earlier, function = secret["Name"], register(node), register(node)
-    sm.rotate_secret(SecretId=name, RotationLambdaARN=earlier)
+    version = sm.rotate_secret(SecretId=name, RotationLambdaARN=earlier)["VersionId"]
     step = Invocation(node, earlier)
-    with started(cli, "secret", "rotate", name, "--function", function) as process:
+    if is_rerun:
+        sm.rotate_secret(SecretId=name, RotationLambdaARN=function, ClientRequestToken=version)
+    with started(cli, "secret", "rotate", name, *(() if is_rerun else ("--function", function))) as process:
         assert "under way already" in process.stderr.readline()
+        assert earlier in process.stderr.readline()
         step.end(error="The earlier function is broken")
         assert "with the new function" in process.stderr.readline()
         if is_repaired:
@@ -131,6 +137,17 @@ def test_a_new_function_is_not_blamed_for_a_step_that_the_earlier_one_had_begun(
         status, output = finish(process)
     assert (status == 0) == is_repaired and ("The database is down" in output) != is_repaired
     assert "is broken" not in output
+
+
+def test_a_new_function_is_blamed_for_its_own_failure(node, cli, sm, secret):
+    name, earlier, function = secret["Name"], register(node), register(node)
+    sm.rotate_secret(SecretId=name, RotationLambdaARN=earlier)
+    Invocation(node, earlier).end(error="The earlier function is broken")
+    sm.cancel_rotate_secret(SecretId=name)
+    with started(cli, "secret", "rotate", name, "--function", function) as process:
+        Invocation(node, function).end(error="The database is down")
+        status, output = finish(process)
+    assert status == 1 and "The database is down" in output and "earlier function" not in output
 
 
 @LONG

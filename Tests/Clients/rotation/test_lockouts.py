@@ -93,6 +93,15 @@ def test_lockout_is_critical_and_one_command_ends_it(own_node, database, cause):
 
 
 @LONG
+def test_command_that_gives_up_waiting_reports_the_lockout(own_node, database):
+    login = RotatedLogin(own_node, database)
+    login.rotate_until("testSecret")
+    Invocation(own_node, login.function).end(error="The database is down")
+    refusal = login.cli.refusal("rotate", login.name, "--timeout-seconds", 1)
+    assert "no runner" in refusal and "applications cannot log in" in refusal
+
+
+@LONG
 def test_lockouts_of_the_last_release_end_after_the_upgrade(make_node, database, monkeypatch):
     node = make_node(binary=previous_executable("--0.11")).start()
     stuck, replaced = logins = [RotatedLogin(node, database, **REMOTE) for _ in range(2)]

@@ -136,6 +136,7 @@ struct RotationStatus: OutputStructure {
             json.member("VersionId", run.token.rawValue)
             json.member("Step", "\(run.step)")
             json.member("Failures", Int64(run.failureCount))
+            if hasDetails, run.isAttemptInProgress { json.member("AttemptLambdaARN", run.function) }
             if let runner = report.invocation?.claim?.runnerName { json.member("Runner", runner) }
         }
         if rotation.check?.isLoginCheck == false { json.member("Checking", true) }

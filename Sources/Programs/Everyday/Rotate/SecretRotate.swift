@@ -87,19 +87,11 @@ struct SecretRotate: AsyncParsableCommand {
         }
         let waiter = try await RotationWaiter(secret: client.id, client: client.client)
         Interruption.startDeferring()
-        let (token, wasUnderWay) = try await start(
-            with: function?.arn, schedule, &client, functionClient: setup.functionClient)
+        let token = try await start(with: function?.arn, schedule, &client, functionClient: setup.functionClient)
         do {
-            let notes: String?
-            do {
-                notes = try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) { Interruption.isRequested }
-            } catch {
-                // An attempt keeps the function that it began with, so its failure may say nothing about the new one.
-                guard wasUnderWay, let function, function.arn != metadata.json["RotationLambdaARN"]?.text,
-                    await waiter.hasAttemptFailed(token)
-                else { throw error }
-                notes = try await retry(token, with: function.arn, client, timeoutSeconds: timeoutSeconds)
-            }
+            let notes = try await waitForRotation(
+                to: token, by: function?.arn ?? metadata.json["RotationLambdaARN"]?.text, waiter, client,
+                timeoutSeconds: timeoutSeconds)
             if let notes { FileHandles.printToStandardError(notes) }
         } catch {
             FileHandles.printToStandardError(AccessDenial.rewording("Error: \(metadata.name) is not rotated: \(error)"))
@@ -120,39 +112,55 @@ struct SecretRotate: AsyncParsableCommand {
         options.printResult(outcome, "Rotated \(outcome.name), version \(version).\(next)\n")
     }
 
-    /// Starts the next attempt of a rotation that has failed, and returns the notes of its steps.
-    private func retry(_ token: String, with function: String, _ secret: SingleSecretClient, timeoutSeconds: Int)
-        async throws -> String?
-    {
-        let waiter = try await RotationWaiter(secret: secret.id, client: secret.client)
-        FileHandles.printToStandardError("That attempt has failed. Trying once more, with the new function.")
-        _ = try await secret.client.call("RotateSecret", isIdempotent: true) { json in
-            json.member("SecretId", secret.id)
-            json.member("ClientRequestToken", token)
-            json.member("RotationLambdaARN", function)
-        }.successBody()
-        return try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) { Interruption.isRequested }
+    /// Returns the notes of the rotation's steps.
+    ///
+    /// An attempt keeps the function that it began with. If that is not `function`, its failure says nothing about
+    /// `function`, which then gets an attempt of its own.
+    private func waitForRotation(
+        to token: String, by function: String?, _ waiter: RotationWaiter, _ secret: SingleSecretClient,
+        timeoutSeconds: Int
+    ) async throws -> String? {
+        guard let earlier = waiter.functionInProgress(for: token), earlier != function else {
+            return try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) { Interruption.isRequested }
+        }
+        FileHandles.printToStandardError("Its current attempt keeps the earlier function, \(earlier.asOneLine).")
+        let deadline = ContinuousClock.now + .seconds(timeoutSeconds)
+        do {
+            return try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) { Interruption.isRequested }
+        } catch {
+            guard !Interruption.isRequested, await waiter.hasAttemptFailed(token) else { throw error }
+        }
+        let nextWaiter = try await RotationWaiter(secret: secret.id, client: secret.client)
+        FileHandles.printToStandardError("The earlier function has failed. Retrying with the new function.")
+        _ = try await sendRotateSecret(secret, token: token, function: function, schedule: nil).successBody()
+        let secondsLeft = max(1, Int((deadline - .now).components.seconds))
+        return try await nextWaiter.wait(for: token, timeoutSeconds: secondsLeft) { Interruption.isRequested }
     }
 
+    /// The token makes it safe to repeat the request.
+    private func sendRotateSecret(_ secret: SingleSecretClient, token: String, function: String?, schedule: Schedule?)
+        async throws -> SecretsAnswer
+    {
+        try await secret.client.call("RotateSecret", isIdempotent: true) { json in
+            json.member("SecretId", secret.id)
+            json.member("ClientRequestToken", token)
+            json.member("RotationLambdaARN", ifPresent: function)
+            if let schedule { json.object("RotationRules", schedule.write) }
+        }
+    }
+
+    /// Returns the rotation's token.
     private func start(
         with function: String?, _ schedule: Schedule?, _ secret: inout SingleSecretClient, functionClient: APIClient
-    ) async throws -> (token: String, wasUnderWay: Bool) {
+    ) async throws -> String {
         let (client, id) = (secret.client, secret.id)
-        func rotate(to version: String) async throws -> SecretsAnswer {
-            // The token makes it safe to repeat the request.
-            try await client.call("RotateSecret", isIdempotent: true) { json in
-                json.member("SecretId", id)
-                json.member("ClientRequestToken", version)
-                json.member("RotationLambdaARN", ifPresent: function)
-                if let schedule { json.object("RotationRules", schedule.write) }
-            }
-        }
         let newVersion = UUID().uuidString.lowercased()
-        var answer = try await rotate(to: newVersion)
+        var answer = try await sendRotateSecret(secret, token: newVersion, function: function, schedule: schedule)
         // An unfinished rotation resumes with its own token. Any other invalid request is refused again.
         if answer.code == "InvalidRequestException" {
             let pendingVersion = SecretMetadata(try await secret.call("DescribeSecret")).pendingVersion
-            answer = try await rotate(to: pendingVersion ?? newVersion)
+            answer = try await sendRotateSecret(
+                secret, token: pendingVersion ?? newVersion, function: function, schedule: schedule)
         }
         // Like AWS, RotateSecret reports a missing function as one that it may not invoke.
         if let function, answer.code == SingleSecretClient.accessDeniedCode,
@@ -170,6 +178,6 @@ struct SecretRotate: AsyncParsableCommand {
         if version != newVersion {
             FileHandles.printToStandardError("A rotation is under way already, so this command finishes that one.")
         }
-        return (version, version != newVersion)
+        return version
     }
 }
