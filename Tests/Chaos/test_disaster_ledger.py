@@ -86,6 +86,17 @@ def test_new_item_of_the_same_name_reverts_no_deletion(history, between, expecte
     assert serve(history, "a", {SECRET: "v4"}) == expected
 
 
+@pytest.mark.parametrize(("rescued", "expected"), [("v2", []), ("other", [Check.VALUE_REVERTED])])
+def test_rescued_value_counts_as_the_write_that_it_repeats(history, rescued, expected):
+    assert serve(history, "former", START) == []
+    history.record("former", {SECRET: "v2"}, 1)
+    assert serve(history, "b", {SECRET: "v2"}) == []
+    history.record("a", {SECRET: rescued}, 2)
+    assert serve(history, "b", {SECRET: "v2"}) == []
+    history.record("b", {SECRET: "v3"}, 3)
+    assert serve(history, "a", {SECRET: "v3"}) == expected
+
+
 def test_what_only_a_destroyed_region_held_may_be_lost(history):
     history.record("a", {SECRET: "v2", KEY: DENIED}, 2)
     history.destroy("a")

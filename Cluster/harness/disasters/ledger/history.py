@@ -116,7 +116,9 @@ class History:
         """Records a call that began at `time`. The caller must have observed the item just before."""
         for fact, value in effects.items():
             unanswered = [c for c in self.changes[fact] if c.cluster == cluster and c.outcome == Outcome.UNKNOWN]
-            parents = [*self._current[cluster].get(fact, []), *unanswered]
+            # Each call writes a new value, unless it repeats an earlier call on purpose, as a rescue does.
+            repeated = [c for c in self.changes[fact] if fact.aspect == VALUE and value and c.value == value]
+            parents = [*self._current[cluster].get(fact, []), *unanswered, *repeated]
             change = Change(value, cluster, time, author, outcome, with_ancestors(parents))
             self.changes[fact].append(change)
             if outcome == Outcome.ACKNOWLEDGED:
