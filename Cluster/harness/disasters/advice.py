@@ -330,6 +330,8 @@ class Operator:
         def violations() -> list[Violation]:
             messages = [post.json["data"] for post in self._world.receiver.posts[self._world.earlier_posts[site] :]]
             events = [event for data in messages if data["region"] == site.region for event in data["events"]]
+            # `notify test`, which a fix may advise, sends an event without a finding.
+            events = [event for event in events if "finding" in event]
             # Without a leader, the subject is "cluster, as node N sees it".
             if finding.code not in ("no-majority", "no-leader"):
                 events = [event for event in events if event["finding"]["subject"] == finding.subject]
