@@ -67,7 +67,8 @@ struct RegionAccounts: Codable, Sendable {
         if contestedAccounts.isEmpty { return text }
         if followsFormerPrimary == true {
             return text + "A contested account has identities of its own here. This region is the primary, so take "
-                + "over the accounts too. \(home) must then rejoin: conclave region promote --from \(home)\n"
+                + "over the accounts too: conclave region promote --from \(home)\n"
+                + "Region \(home) must then rejoin this one.\n"
         }
         return text
             + "A contested account has identities of its own here, and does not follow until: conclave region accounts replace ACCOUNT\n"
