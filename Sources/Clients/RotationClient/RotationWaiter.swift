@@ -47,11 +47,13 @@ package struct RotationWaiter {
 
     /// Returns once the rotation to `version` has succeeded, with the notes of its steps, if they left any.
     ///
+    /// - Parameter timeoutStart: The start of an earlier wait, if this one shares its timeout.
     /// - Throws: ``CommandFailure`` with the cause, and with what the cluster does next.
     @discardableResult
-    package func wait(for version: String, timeoutSeconds: Int, isInterrupted: () -> Bool = { false }) async throws
-        -> String?
-    {
+    package func wait(
+        for version: String, timeoutSeconds: Int, since timeoutStart: ContinuousClock.Instant = .now,
+        isInterrupted: () -> Bool = { false }
+    ) async throws -> String? {
         let progress = ProgressLine("Rotating")
         defer { progress.end() }
         let start = ContinuousClock.now
@@ -63,8 +65,8 @@ package struct RotationWaiter {
             let now = ContinuousClock.now
             do throws(ClientFailure) {
                 if let status = try await fetchStatus() {
-                    if try hasSucceeded(version, in: status) { return notes(of: version, in: status) }
                     lockoutLine = Self.lockoutWarning(for: secret, in: status).map { "\n" + $0 } ?? ""
+                    if try hasSucceeded(version, in: status) { return notes(of: version, in: status) }
                     let step = status["Step"]?.text
                     if status["State"]?.text != "waiting" || step != lastChange.step {
                         // The first step has waited since the start, however long the first response took.
@@ -74,7 +76,7 @@ package struct RotationWaiter {
                     guard now - lastChange.time < min(Self.claimTimeout, .seconds(timeoutSeconds)) else {
                         throw ClientFailure(
                             "no runner has fetched the rotation, which stays queued; start 'conclave function runner' "
-                                + "with a key of this account" + lockoutLine)
+                                + "with a key of this account")
                     }
                 } else if try await isCurrent(version) {
                     return nil
@@ -82,11 +84,11 @@ package struct RotationWaiter {
                 lastFailure = nil
             } catch {
                 // An election does not stop the rotation, so it does not end the wait either.
-                guard error.isRetryable else { throw CommandFailure(error.description) }
+                guard error.isRetryable else { throw CommandFailure(error.description + lockoutLine) }
                 lastFailure = error
             }
             if isInterrupted() { throw unfinished("interrupted", lockoutLine) }
-            guard now - start < .seconds(timeoutSeconds) else {
+            guard now - timeoutStart < .seconds(timeoutSeconds) else {
                 let failure = lastFailure.map { " (\($0))" } ?? ""
                 throw unfinished("no result after \(timeoutSeconds) s" + failure, lockoutLine)
             }
@@ -155,7 +157,6 @@ package struct RotationWaiter {
         if hasNewFailure(of: version, in: status), let event = lastEvent("stepFailed") {
             throw ClientFailure(
                 "\(event["Step"]?.text ?? "a step") failed: \((event["Detail"]?.text ?? "").asOneLine)\n"
-                    + (Self.lockoutWarning(for: secret, in: status).map { $0 + "\n" } ?? "")
                     + "The cluster keeps retrying. Fix the cause, and run this command again to retry at once.")
         }
         guard status["State"]?.text != "paused" else {

@@ -139,6 +139,20 @@ def test_a_new_function_is_not_blamed_for_a_step_that_the_earlier_one_had_begun(
     assert "is broken" not in output
 
 
+@LONG
+def test_the_retry_keeps_a_function_that_was_set_meanwhile(node, cli, sm, secret):
+    name, earlier, replaced, function = secret["Name"], register(node), register(node), register(node)
+    version = sm.rotate_secret(SecretId=name, RotationLambdaARN=earlier)["VersionId"]
+    step = Invocation(node, earlier)
+    with started(cli, "secret", "rotate", name, "--function", replaced) as process:
+        assert "under way already" in process.stderr.readline()
+        sm.rotate_secret(SecretId=name, RotationLambdaARN=function, ClientRequestToken=version)
+        step.end(error="The earlier function is broken")
+        run_steps(node, function)
+        assert finish(process)[0] == 0
+    assert sm.describe_secret(SecretId=name)["RotationLambdaARN"] == function
+
+
 def test_a_new_function_is_blamed_for_its_own_failure(node, cli, sm, secret):
     name, earlier, function = secret["Name"], register(node), register(node)
     sm.rotate_secret(SecretId=name, RotationLambdaARN=earlier)

@@ -123,8 +123,8 @@ struct SecretRotate: AsyncParsableCommand {
         guard let earlier = waiter.functionInProgress(for: token), earlier != function else {
             return try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) { Interruption.isRequested }
         }
-        FileHandles.printToStandardError("Its current attempt keeps the earlier function, \(earlier.asOneLine).")
-        let deadline = ContinuousClock.now + .seconds(timeoutSeconds)
+        FileHandles.printToStandardError("The current attempt still uses the earlier function, \(earlier.asOneLine).")
+        let start = ContinuousClock.now
         do {
             return try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) { Interruption.isRequested }
         } catch {
@@ -132,9 +132,11 @@ struct SecretRotate: AsyncParsableCommand {
         }
         let nextWaiter = try await RotationWaiter(secret: secret.id, client: secret.client)
         FileHandles.printToStandardError("The earlier function has failed. Retrying with the new function.")
-        _ = try await sendRotateSecret(secret, token: token, function: function, schedule: nil).successBody()
-        let secondsLeft = max(1, Int((deadline - .now).components.seconds))
-        return try await nextWaiter.wait(for: token, timeoutSeconds: secondsLeft) { Interruption.isRequested }
+        // The next attempt takes the secret's function. Naming one would undo a change that somebody has made since.
+        _ = try await sendRotateSecret(secret, token: token, function: nil, schedule: nil).successBody()
+        return try await nextWaiter.wait(for: token, timeoutSeconds: timeoutSeconds, since: start) {
+            Interruption.isRequested
+        }
     }
 
     /// The token makes it safe to repeat the request.
