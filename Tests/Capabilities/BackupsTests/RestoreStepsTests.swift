@@ -36,6 +36,6 @@ struct RestoreStepsTests {
         let keyOption = " --seal-key-file '/run/credentials/conclave.service/seal.key'"
         #expect(steps(keyOption: keyOption).hasPrefix("Stop all nodes"))
         let trial = steps(keyOption: keyOption, problem: "a file is damaged")
-        #expect(trial.contains("while the cluster runs") && trial.contains(keyOption) && !trial.contains("Stop all"))
+        #expect(trial.contains("while the cluster runs:") && trial.contains(keyOption) && !trial.contains("Stop all"))
     }
 }

@@ -34,7 +34,8 @@ package struct NewerBackupReport: Codable, Equatable, Sendable {
     package var stopInstruction: String {
         let stop = "all nodes of this cluster, since they would serve clients beside the restored one"
         guard problem != nil else { return "Stop \(stop). Then restore that series on this node:\n" }
-        return "Restore that series on this node while the cluster runs. Only if that works, stop \(stop):\n"
+        return "Only once a restore has worked, stop \(stop). "
+            + "So first restore that series on this node, while the cluster runs:\n"
     }
 
     /// Returns the commands that restore the series in place of the node in `directory`, as indented lines.
