@@ -98,6 +98,10 @@ _FAULTS_OF_0_12 = {
         *(Symptom(Check.CLIENTS_STOPPED, cause) for cause in ("leave-accounts", "remove-rule", "remove-region")),
         Symptom(Check.HEALTHY_NODE_FAILS, None, "Credential should be scoped to a valid region"),
     ],
+    "both-regions-forget-a-switch-over": [
+        Symptom(Check.VALUE_REVERTED, "promote-orphans"),
+        Symptom(Check.DENY_REVERTED, "promote-orphans"),
+    ],
     "resumed-copy-ships-unreported": [Symptom(Check.RESUMED_COPY_NOT_REPORTED, "copy-resume")],
 }
 KNOWN_FAULTS = {"0.10.0": _FAULTS_OF_0_10, "0.11.0": _FAULTS_OF_0_11, "0.12.0": _FAULTS_OF_0_12}

@@ -141,6 +141,9 @@ def promote_orphans(world: World, site: Site, former: Site) -> Result:
 
     Unlike after an outage, that former primary may go back only on what a third region keeps until its own rejoin.
     """
+    if _advises_other_region(site, former) and not _advises_other_region(former, site):
+        world.say(f"  the plan of {site} advises promoting {former} instead")
+        site, former = former, site
     views = world.observe_all()
     result, named = run_confirmed(world, site, "promote", ["region", "promote", "--from", former.region])
     owners = {name: view for name, view in views.items() if LOGIN in view.owned and name != site.name}
@@ -154,6 +157,10 @@ def promote_orphans(world: World, site: Site, former: Site) -> Result:
         world.superseded.discard(site.region)
     _await_effects(world, site)
     return result
+
+
+def _advises_other_region(site: Site, former: Site) -> bool:
+    return "alternative_command" in site.operate("region", "promote", "--from", former.region).json
 
 
 def _prepare_rotations(world: World, site: Site) -> None:

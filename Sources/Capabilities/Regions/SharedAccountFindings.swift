@@ -25,7 +25,8 @@ extension SharedAccountQueries {
         return findings
     }
 
-    /// The region that knows of the later takeover has the newer accounts, so both sides advise promoting that one.
+    /// Both sides advise promoting the region that knows of the later takeover. It has the newer accounts unless it was
+    /// restored too, which the promotion's plan finds out.
     private func fix(for home: AccountsHome, reportedHome: AccountsHome) -> (nextStep: String, advice: String) {
         if home.outranks(reportedHome) {
             (

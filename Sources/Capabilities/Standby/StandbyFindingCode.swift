@@ -54,7 +54,7 @@ package enum StandbyFindingCode: String, FindingCode {
                 .warning, fixTouches: .production, concernsStandby: true,
                 meaning: "A replica has had no primary since a restore, a takeover or a removed pairing.",
                 fix: """
-                    [Promote the newer region, make the replica independent](docs/run/standby.md#after-a-restore), or \
+                    [Promote a region, make the replica independent](docs/run/standby.md#after-a-restore), or \
                     [replicate it again](docs/reference/regions.md#pair-again-after-a-removal), as the finding says.
                     """)
         case .standbyKeyMissing:

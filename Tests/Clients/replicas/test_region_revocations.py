@@ -205,3 +205,38 @@ def test_accounts_without_a_home_are_a_finding_until_a_promotion(standby: Region
     standby.region_command(home, "promote", "--from", AWAY, "--accept-data-loss")
     wait_for_keys(standby, [key], working=True)
     wait_for(lambda: not any(findings_with_code(node, code) for node in standby.nodes), 20, "the findings to end")
+
+
+def test_promotion_names_what_a_follower_loses_after_both_regions_were_restored(
+    standby: Regions, tmp_path: Path
+) -> None:
+    home, away = standby.nodes
+    standby.create_replicated("moved", "1")
+    operator(home, "snapshot", "save", tmp_path / "home")
+    key = new_user_key(home)
+    home.client().put_secret_value(SecretId="moved", SecretString="2")
+    wait_for_value(away, "moved", "2")
+    wait_for_keys(standby, [key], working=True)
+    operator(away, "snapshot", "save", tmp_path / "away")
+    standby.region_command(home, "switch-over", "--to", AWAY)
+    standby.restore(home, tmp_path / "home")
+    standby.region_command(home, "resume", AWAY)
+    wait_for_finding(home, "region-rejoin-needed")
+    away.kill()
+    standby.region_command(home, "rejoin", AWAY, "--accept-data-loss")
+    promote = ("region", "promote", "--from", AWAY, "--data-dir", home.data)
+    assert "the regions were not compared" in conclave(*promote).stdout
+    uncompared = standby.region_json(home, "promote", "--from", AWAY)["plan"]
+
+    standby.restore(away, tmp_path / "away")
+    standby.region_command(away, "resume", HOME)
+    wait_for_finding(home, "region-accounts-without-home")
+    assert "not the one that you agreed to" in conclave(*promote, "--accept-data-loss", "--plan", uncompared).stderr
+    plan = conclave(*promote).stdout
+    assert "secret:moved" in plan and key["AccessKeyId"] in plan and f"region promote --from {HOME}" in plan, plan
+
+    alternative = standby.region_json(away, "promote", "--from", HOME)
+    assert alternative["is_compared"] and not alternative["differences"] and "alternative_command" not in alternative
+    standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
+    wait_for_value(home, "moved", "2")
+    wait_for_keys(standby, [key], working=True)

@@ -4,7 +4,7 @@ internal import State
 
 package enum ComparisonResult: Equatable, Sendable {
     case compared([Difference])
-    /// One of the two regions has not reached ``FeatureLevel/v0_11``.
+    /// One of the two regions has not reached the level of the comparison's purpose.
     case unsupported
     case unreachable
 }
@@ -30,7 +30,7 @@ extension LocalClusterContext {
         stallTimeout: Duration = .seconds(10)
     ) async throws -> ComparisonResult {
         // The level of a region that has just been paired is not known yet.
-        guard try min(store.level(), store.replicas.level(ofRegion: region) ?? .newest) >= .v0_11 else {
+        guard try min(store.level(), store.replicas.level(ofRegion: region) ?? .newest) >= purpose.level else {
             return .unsupported
         }
         let request = try await requestComparison(with: region, for: purpose, acceptedPlan: acceptedPlan)
@@ -41,7 +41,7 @@ extension LocalClusterContext {
             if let differences = try store.comparisons.differences(from: region, for: purpose, answering: request) {
                 return .compared(differences)
             }
-            if let level = try store.replicas.level(ofRegion: region), level < .v0_11 { return .unsupported }
+            if let level = try store.replicas.level(ofRegion: region), level < purpose.level { return .unsupported }
             let count = try store.comparisons.record(of: region, for: purpose).pageCount
             if count != progress.count { progress = (count, runtime.now) }
         }

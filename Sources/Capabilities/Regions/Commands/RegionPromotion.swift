@@ -46,6 +46,15 @@ struct RegionPromotion: RegionPlan, Sendable {
     var switchOverTarget: String?
     /// What is left to do, once promoted. Nodes before release 0.12.0 omit this field.
     var nextSteps: [String]?
+    /// Whether the other region has taken part in finding the ``differences``; nil unless it may follow this one. Nodes
+    /// before release 0.13.0 omit this field and the next three.
+    var isCompared: Bool?
+    /// True if the other region answers, and follows this one; otherwise nil.
+    var isFollowed: Bool?
+    /// What the other region loses of the items and accounts for which it follows this one.
+    var differences: [Difference]?
+    /// The promotion to run in the other region instead, if that has changes that this one has lost.
+    var alternativeCommand: String?
 
     var isEmpty: Bool { replicas == 0 && parameters ?? 0 == 0 && !movesHome }
 
@@ -99,14 +108,14 @@ struct RegionPromotion: RegionPlan, Sendable {
             )
         }
         if replicas > 0, nextSteps == nil { lines += rotationLines }
-        if !isPromoted {
+        if !isPromoted, isFollowed != true {
             lines.append("Changes that have not arrived here are lost.")
             lines.append(
                 "If \(region) is only cut off, it still accepts writes until the link is back, and still rotates. "
                     + "Stop its nodes and its runners first."
             )
         }
-        if isStandby == true {
+        if isStandby == true, isFollowed != true {
             lines.append(
                 "Once \(region) learns of the promotion, it fails /health and answers 503 for the items that were taken over, until you run 'conclave region rejoin' there."
             )
@@ -118,6 +127,7 @@ struct RegionPromotion: RegionPlan, Sendable {
                     + "a switch-over also moves its last changes. Run this there instead: conclave region switch-over --to \(switchOverTarget)"
             )
         }
+        lines += comparisonLines
         if let nextSteps {
             lines += ["", "Left to do:"] + nextSteps.enumerated().map { "\($0 + 1). \($1.asOneLine)" }
         }

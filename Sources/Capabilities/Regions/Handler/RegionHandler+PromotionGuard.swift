@@ -4,9 +4,23 @@ internal import Replicas
 internal import Standby
 internal import State
 
-/// Refuses a promotion in a former primary whose successor still serves (regions.md R3). Each of the two would
-/// afterwards have to rejoin the other, and neither would serve.
+/// Checks a promotion from a region that is not lost (regions.md R3).
 extension RegionHandler {
+    /// Lists what `region` loses of the items and accounts for which it follows this region. Returns nil if the two
+    /// cannot be compared, since that must not prevent a promotion.
+    func differencesOfFollower(_ region: String) async -> [Difference]? {
+        // The probe spares a failover the longer wait of a comparison.
+        guard let record = try? localCluster.store.replicas.region(region),
+            case true? = try? await IncumbentProbe(localCluster: localCluster, record: record, group: group)
+                .isAnswered(countingAnyNode: true),
+            case .compared(let differences)? = try? await localCluster.compare(with: region, for: .promotion)
+        else { return nil }
+        return differences.filter { !$0.effects.isEmpty }
+    }
+
+    /// Refuses a promotion in a former primary whose successor still serves. Each of the two would afterwards have to
+    /// rejoin the other, and neither would serve.
+    ///
     /// Call this after making the plan, so that it knows of every takeover that the plan would reverse.
     ///
     /// - Throws: ``CommandFailure`` with the steps of a fail-back, if this region must rejoin `region` and that answers.

@@ -149,8 +149,9 @@ package struct RegionHandler: Sendable {
 
     /// - Throws: ``CommandFailure`` if this region must rejoin `region` instead.
     package func promotionPlan(from region: String) async throws -> PromotionPlan {
-        let plan = try await uncheckedPromotionPlan(from: region)
+        var plan = try await uncheckedPromotionPlan(from: region)
         try await refusePromotionBeforeRejoin(plan, from: region)
+        if plan.mayBeFollowed { plan.differences = await differencesOfFollower(region) }
         return plan
     }
 
@@ -177,7 +178,11 @@ package struct RegionHandler: Sendable {
     package func promote(from region: String, plan approvedID: String? = nil) async throws -> PromotionPlan {
         var plan = try await promotionPlan(from: region)
         try checkPlan(plan.digest, is: approvedID)
-        if plan.endsSwitchOver { plan = try await endSwitchOverAndReplan(with: region) }
+        if plan.endsSwitchOver {
+            let differences = plan.differences
+            plan = try await endSwitchOverAndReplan(with: region)
+            plan.differences = differences
+        }
         let replicas = plan.replicas
         guard plan.hasResources || plan.movesHome else { return plan }
         localCluster.logger.notice(

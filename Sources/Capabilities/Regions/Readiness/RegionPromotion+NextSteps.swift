@@ -15,7 +15,7 @@ extension RegionPromotion {
         guard !isEmpty else { return }
         let localRegion = node.store.scope.region
         let option = "--data-dir \(node.directory.path.shellQuoted)"
-        var steps = ["Stop the nodes and runners of \(region), if any still run."]
+        var steps = isFollowed == true ? [] : ["Stop the nodes and runners of \(region), if any still run."]
         if adoptedRules?.isEmpty == false, (try? node.store.level()) ?? .v0_1 >= .v0_12 {
             steps.append(
                 "Point the DNS name, or your load balancer, at the nodes of \(localRegion). "
@@ -39,7 +39,7 @@ extension RegionPromotion {
                 "Once a runner runs here, turn rotation on again for \(secrets) that rotated. For a function of your own, "
                     + "create it here and add --function: conclave secret rotate NAME --every SCHEDULE")
         }
-        if (try? node.store.replicas.region(region)) != nil {
+        if isFollowed != true, (try? node.store.replicas.region(region)) != nil {
             steps.append(
                 "When \(region) is back, keep the clients here, and run there: conclave region rejoin \(localRegion)")
         }

@@ -36,6 +36,7 @@ struct PromoteRegionRequest: AdminRequest {
             movesHome: plan.movesHome, followers: plan.followingRegions, unpaired: plan.unpairedRegions,
             isPromoted: acceptsLoss, plan: RegionHandler.id(ofPlan: plan.digest), endsSwitchOver: plan.endsSwitchOver)
         if try node.store.standby.isStandby(of: region) { promotion.isStandby = true }
+        promotion.addComparison(of: plan, in: node.store.scope.region)
         promotion.secretsWithoutRule = plan.replicasWithoutRule
         let hasNoRule = !plan.replicas.isEmpty && plan.replicasWithoutRule == plan.replicas.count
         promotion.leavesRotationsDormant = try node.store.level() >= .v0_10 && !hasNoRule

@@ -1,7 +1,7 @@
 package import ByteCodec
 package import Crypto
 internal import LMDB
-internal import State
+package import State
 
 /// Why two regions are compared, which determines whose state is kept. Raw values are stored and sent.
 package enum ComparisonPurpose: UInt8, CaseIterable, Sendable {
@@ -13,8 +13,13 @@ package enum ComparisonPurpose: UInt8, CaseIterable, Sendable {
     case verification = 3
     /// A verification that repairs nothing and raises no finding. The other region is asked as for ``verification``.
     case dryRun = 4
+    /// The two regions follow each other, and this one is about to take over. No rejoin follows such a promotion.
+    case promotion = 5
 
     package var isVerification: Bool { self == .verification || self == .dryRun }
+
+    /// The level that both regions need.
+    package var level: FeatureLevel { self == .promotion ? .v0_13 : .v0_11 }
 }
 
 /// The requests to compare with one region for one purpose, and the last result. They are replicated, because any node
@@ -93,8 +98,8 @@ extension StoredComparisonPage: RegionRow {
 
 extension ComparisonQueries {
     /// Whether both regions have a release that compares.
-    package func canCompare(with region: String) throws -> Bool {
-        try min(store.level(), store.replicas.level(ofRegion: region) ?? .v0_1) >= .v0_11
+    package func canCompare(with region: String, for purpose: ComparisonPurpose = .verification) throws -> Bool {
+        try min(store.level(), store.replicas.level(ofRegion: region) ?? .v0_1) >= purpose.level
     }
 
     package func record(of region: String, for purpose: ComparisonPurpose) throws -> ComparisonRecord {

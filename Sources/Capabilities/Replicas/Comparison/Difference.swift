@@ -85,7 +85,7 @@ package struct Difference: Codable, Equatable, Sendable {
     package var account: AccountID?
     /// Between regions, for an identity or a user's key: the version of its account in the other region.
     package var accountVersion: AccountVersion?
-    /// For an item in a resume: the position that the other region's replica holds.
+    /// For an item in a resume or a promotion: the position that the other region's replica holds.
     package var position: TimelinePosition?
 
     package init(
@@ -165,6 +165,18 @@ extension [Difference] {
             hasher.update(bytes.span.bytes)
         }
         return hasher.finalize()
+    }
+
+    /// Extends a plan's digest by what is lost. It omits the details, which change with the other region's writes.
+    package func digestOfLosses(extending planDigest: Digest) -> Digest {
+        let losses = filter(\.isLoss).map {
+            Difference(type: $0.type, name: $0.name, change: .changed, effects: $0.effects)
+        }
+        guard !losses.isEmpty else { return planDigest }
+        var bytes: [UInt8] = []
+        bytes.write(planDigest)
+        bytes.write(losses.digest)
+        return SHA256.hash(bytes.span.bytes)
     }
 }
 

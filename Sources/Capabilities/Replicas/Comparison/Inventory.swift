@@ -115,7 +115,7 @@ struct Inventory {
             }
             var summary = try store.comparisons.summary(of: record, withHistory: withHistory, in: txn)
             // A takeover stops the rotation in both regions.
-            if purpose == .rejoin { summary.attributes["rotation"] = nil }
+            if purpose == .rejoin || purpose == .promotion { summary.attributes["rotation"] = nil }
             // Between running regions, the standby's key findings report this.
             if purpose != .verification {
                 summary.attributes[Self.keyAttribute] = try keyName(of: record, replication, in: txn).map {
@@ -141,6 +141,10 @@ struct Inventory {
     func home(of account: AccountID, in txn: borrowing ReadTransaction) throws -> String? {
         guard let home = try store.sharedAccounts.home(in: txn) else { return nil }
         if purpose != .rejoin, home.isTakenOver { return nil }
+        // A promotion shares every account that the new home has.
+        if purpose == .promotion {
+            return try home.region == peer && store.accountRevision(of: account, in: txn) != nil ? peer : nil
+        }
         if home.region == peer {
             return try home.isTakenOver || store.sharedAccounts.syncState(of: account, in: txn) == .follows
                 ? peer : nil
@@ -155,8 +159,9 @@ struct Inventory {
     {
         let replica = replication.replicas.first { $0.region == peer }
         guard replication.primaryRegion == peer || replica != nil else { return .unshared }
-        // A resume overwrites no former primary. The plan of its rejoin names what that loses.
+        // A resume overwrites no former primary, and a promotion no primary. The plan of its rejoin names what it loses.
         if purpose == .resume, replication.successor != nil { return .unshared }
+        if purpose == .promotion, replication.origin == nil { return .unshared }
         var entry = InventoryEntry(
             summary: summary, account: resource.account, primary: replication.primaryRegion ?? store.scope.region,
             resource: resource)
@@ -183,7 +188,10 @@ struct Inventory {
         of record: SecretRecord, _ replication: SecretReplication, in txn: borrowing ReadTransaction
     ) throws -> String? {
         let replica = replication.successor ?? replication.replicas.first { $0.region == peer }
-        if replica?.isRuleReplica == true { return try standbyKeys.key(of: record, in: txn).name }
+        // A former primary names its key differently until it has received a copy.
+        if replica?.isRuleReplica == true || purpose == .promotion && replication.isRuleReplica {
+            return try standbyKeys.key(of: record, in: txn).name
+        }
         // After a takeover, each region keeps the key that a caller has requested for it.
         guard replication.isRuleReplica || replication.promotionEpoch == 0 && purpose == .resume else { return nil }
         return replica == nil ? record.kmsKeyID : replica?.kmsKeyID

@@ -26,8 +26,8 @@ package struct RegionComparison: Sendable {
     private var remotelyRevokedKeyIDs: Set<String> = []
     private var remoteVersions: [AccountID: AccountVersion] = [:]
 
-    /// The region whose state is kept.
-    private var primary: String { purpose == .rejoin ? peer : store.scope.region }
+    /// The primary of the rows that are compared, as this region knows it.
+    private var primary: String { purpose == .rejoin || purpose == .promotion ? peer : store.scope.region }
 
     package init(
         of store: StateStore, with peer: String, for purpose: ComparisonPurpose,
@@ -162,6 +162,7 @@ package struct RegionComparison: Sendable {
         case .verification, .dryRun: try verify(item, in: txn)
         case .resume: try planResume(of: item, in: txn)
         case .rejoin: planRejoin(of: item)
+        case .promotion: try planPromotion(of: item, in: txn)
         }
     }
 
@@ -204,10 +205,7 @@ package struct RegionComparison: Sendable {
         }
         guard let remote = item.remote.entry else { return mayHaveArrived ? difference : nil }
         difference.position = remote.position
-        // A clone that has delivered used the same positions for other values.
-        let isAmbiguous =
-            try isAfterRollback || difference.versions != nil && item.local != nil && store.revert(in: txn) != nil
-        let isAncestor = !isAmbiguous && remote.position.map(timeline.includes) == true
+        let isAncestor = try descends(fromRemote: item, with: difference, in: txn)
         if item.isRemovalQueued {
             // This region's own deletion is no reason to take the item back.
             (difference.change, difference.attributes, difference.effects) = (.changed, ["deletion"], [.valueLost])
@@ -215,6 +213,38 @@ package struct RegionComparison: Sendable {
         }
         if item.local == nil { return difference }
         return isAncestor && difference.change == .changed ? nil : difference
+    }
+
+    /// Whether this region's history has all that the other region's replica holds.
+    private func descends(fromRemote item: Item, with difference: Difference, in txn: borrowing ReadTransaction) throws
+        -> Bool
+    {
+        // A clone that has delivered used the same positions for other values.
+        let isAmbiguous =
+            try isAfterRollback || difference.versions != nil && item.local != nil && store.revert(in: txn) != nil
+        return try !isAmbiguous && item.remote.entry?.position.map(store.timeline(in: txn).includes) == true
+    }
+
+    private func planPromotion(of item: Item, in txn: borrowing ReadTransaction) throws -> Difference? {
+        guard let local = item.local, let remote = item.remote.entry,
+            var difference = Difference(kept: local.summary, discarded: remote.summary), !difference.effects.isEmpty
+        else { return nil }
+        // A copy from after the later takeover descends from what the other region had before it. A rejoin alone
+        // gives only the epoch.
+        if item.replication?.origin?.orphanState == .ahead, item.replication?.hasJustRejoined == false,
+            try isOnKnownTimeline(remote.position, in: txn)
+        {
+            return nil
+        }
+        difference.position = remote.position == .unknown ? nil : remote.position
+        return try descends(fromRemote: item, with: difference, in: txn) ? nil : difference
+    }
+
+    /// False for a position on a timeline that began after this cluster's backup, which no takeover here can follow.
+    private func isOnKnownTimeline(_ position: TimelinePosition?, in txn: borrowing ReadTransaction) throws -> Bool {
+        guard let position, position != .unknown else { return false }
+        let timeline = try store.timeline(in: txn)
+        return position.timeline == timeline.id || timeline.descends(from: position.timeline)
     }
 
     private func planRejoin(of item: Item) -> Difference? {
@@ -264,6 +294,10 @@ package struct RegionComparison: Sendable {
             }
         case .rejoin:
             if try store.sharedAccounts.home(in: txn)?.isTakenOver != true { return }
+        case .promotion:
+            if request.section == .identities, try promotionKeeps(remote.accountVersion, of: account, in: txn) {
+                return
+            }
         }
         let (kept, discarded) = purpose == .rejoin ? (remote.row.entry, local) : (local, remote.row.entry)
         if request.section == .rootKeys {
@@ -285,6 +319,18 @@ package struct RegionComparison: Sendable {
         rowDifferences.append(difference)
     }
 
+    /// Whether the identities here descend from those of a region that follows this one.
+    private func promotionKeeps(_ version: AccountVersion?, of account: AccountID, in txn: borrowing ReadTransaction)
+        throws -> Bool
+    {
+        let accounts = store.sharedAccounts
+        // A former home has no version until its first change.
+        guard let version else { return try accounts.accountVersion(of: account, in: txn) != nil }
+        if try accounts.includes(version, of: account, in: txn) { return true }
+        return try accounts.hasAccountsOfLaterHome(in: txn) && version.region == store.scope.region
+            && isOnKnownTimeline(version.position, in: txn)
+    }
+
     /// Leaves the notes without an account, since a resume has nothing to fetch for them.
     private mutating func addNotes(
         onKeys ids: [String], of owner: InventoryEntry, _ change: Difference.Change, _ effect: Difference.Effect
@@ -297,7 +343,7 @@ package struct RegionComparison: Sendable {
     /// Whether the discarded side is known never to have had a key that it lacks, and that has no revocation.
     private func isNewKey(_ id: String, of account: AccountID, in txn: borrowing ReadTransaction) throws -> Bool {
         switch purpose {
-        case .verification, .dryRun: false
+        case .verification, .dryRun, .promotion: false
         case .resume: try store.recovery.wasKeyCreatedDuringHold(id, of: account, in: txn)
         // A received version shows that the deletions from before `FeatureLevel.v0_11`, which have no record, arrived.
         case .rejoin:

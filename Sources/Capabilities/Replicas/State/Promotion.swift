@@ -65,7 +65,15 @@ package struct PromotionPlan: Sendable {
     package var unpairedRegions: [String] = []
     /// Whether a switch-over from or to the lost region is unfinished.
     package var endsSwitchOver = false
+    /// Whether the other region has said that it follows this one, as after a restore to before its takeover. The
+    /// promotion then overwrites it without a rejoin.
+    package var isFollowed = false
+    /// Whether this region has rejoined or was restored, and the other has not confirmed its role since.
+    package var hasUnconfirmedRoles = false
+    /// What the other region loses as a follower; nil unless the regions were compared.
+    package var differences: [Difference]?
 
+    package var mayBeFollowed: Bool { isFollowed || hasUnconfirmedRoles }
     package var hasResources: Bool { !replicas.isEmpty || !parameters.isEmpty }
 
     /// A hash that identifies the plan.
@@ -83,6 +91,11 @@ package struct PromotionPlan: Sendable {
             bytes.write(list: adoptedRules)
             bytes.write(list: orphans) { $0.write($1) }
         }
-        return SHA256.hash(bytes.span.bytes)
+        return (differences ?? []).digestOfLosses(extending: SHA256.hash(bytes.span.bytes))
+    }
+
+    /// Whether the other region holds a change that `localRegion` has sent, and has since lost in a restore or a revert.
+    package func revertsLostChanges(of localRegion: String) -> Bool {
+        (differences ?? []).contains { $0.isLoss && ($0.position != nil || $0.accountVersion?.region == localRegion) }
     }
 }

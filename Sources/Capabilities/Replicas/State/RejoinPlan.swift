@@ -44,18 +44,8 @@ package struct RejoinPlan: Sendable {
     /// If false, ``differences`` has only what this region knows by itself.
     package var isCompared = false
 
-    /// A hash that identifies the plan. It covers what is lost but not the details, which change with the new
-    /// primary's writes.
-    package var digest: Digest {
-        let losses = differences.filter(\.isLoss).map {
-            Difference(type: $0.type, name: $0.name, change: .changed, effects: $0.effects)
-        }
-        guard !losses.isEmpty else { return stateDigest }
-        var bytes: [UInt8] = []
-        bytes.write(stateDigest)
-        bytes.write(losses.digest)
-        return SHA256.hash(bytes.span.bytes)
-    }
+    /// A hash that identifies the plan.
+    package var digest: Digest { differences.digestOfLosses(extending: stateDigest) }
 
     /// Adds the result of a comparison with the new primary.
     package mutating func addComparison(_ compared: [Difference]) {

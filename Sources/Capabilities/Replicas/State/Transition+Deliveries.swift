@@ -121,7 +121,7 @@ extension Transition {
                 record, replacedBy: region, mayBeLastCopy: !source.descends(from: replication), in: &txn)
         case .detached(let requestIndex):
             guard let localRecord, isSameSecret else { break }
-            try detachReplica(of: localRecord.localResource, in: region, requestIndex: requestIndex, in: &txn)
+            try detachReplica(of: localRecord.localResource, at: source, requestIndex: requestIndex, in: &txn)
         case .resendRequested:
             guard let localRecord, isSameSecret else { return missingReplicaResult }
             return try requeueReplica(

@@ -61,12 +61,22 @@ extension Transition {
         try checkNotFenced(number, replication, in: txn)
     }
 
-    /// Handles the notice that `region` has promoted its replica, declines to follow this region, or has seen roles
+    /// Handles the notice that a region has promoted its replica, declines to follow this region, or has seen roles
     /// change.
     package mutating func detachReplica(
-        of resource: LocalResource, in region: String, requestIndex: UInt64, in txn: inout WriteTransaction
+        of resource: LocalResource, at source: CopySource, requestIndex: UInt64, in txn: inout WriteTransaction
     ) throws {
+        let region = source.region
         var replication = try store.replicas.replication(of: resource.number, in: txn)
+        // The sender has followed a takeover that this region forgot, and lacks changes that this replica holds. Taking
+        // back that epoch keeps the sender's independent item from overwriting them.
+        if mutation.level >= .v0_13, var origin = replication?.origin, origin.orphanState == .behind,
+            source.hasDiverged,
+            source.header?.followedEpoch == nil
+        {
+            origin.promotionEpoch = origin.rank.nextPromotionEpoch
+            try save(.replica(origin), of: resource, in: &txn)
+        }
         guard let replica = replication?.replica(in: region) else { return try verifyPrimary(of: resource, in: &txn) }
         guard replica.requestIndex == requestIndex || (requestIndex == 0 && replica.conflictPolicy == .takeOver) else {
             // The replica's status may no longer be true, and a delivery renews it.

@@ -72,7 +72,7 @@ extension Transition {
             try retainReplaced(resource, replacedBy: region, days: days, isNameReused: false, in: &txn)
         case .detached(let requestIndex):
             guard let matchingParameter else { break }
-            try detachReplica(of: matchingParameter.resource, in: region, requestIndex: requestIndex, in: &txn)
+            try detachReplica(of: matchingParameter.resource, at: source, requestIndex: requestIndex, in: &txn)
         case .resendRequested:
             guard let matchingParameter else { return missingReplicaResult }
             return try requeueReplica(matchingParameter.resource, matchingParameter.replication, for: source, in: &txn)

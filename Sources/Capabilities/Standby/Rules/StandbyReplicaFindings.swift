@@ -89,15 +89,16 @@ extension Finding {
                 )
             case .ahead:
                 (
-                    cause
-                        + "This one is newer. The fix takes over all primaries of \(region), and the accounts if it is "
-                        + "their home, and shows its plan first. To make only this one writable instead: \(command)",
+                    cause + "This region knows of the later takeover. The fix takes over all primaries of \(region), "
+                        + "and the accounts if it is their home. It first shows a plan, which says if \(region) has "
+                        + "newer changes. To make only this replica writable instead: \(command)",
                     "conclave region promote --from \(region) --data-dir DIRECTORY"
                 )
             case .behind:
                 (
-                    cause + "This one is older, so run the command on a node of \(region). It takes over all "
-                        + "primaries of this region; the finding there also has a fix for this one alone.",
+                    cause + "Run the command on a node of \(region), which knows of the later takeover. It takes over "
+                        + "all primaries of this region. It first shows a plan, which says if this region has newer "
+                        + "changes. The finding there also has a fix for this replica alone.",
                     "conclave region promote --from \(scope.region) --data-dir ITS_DIRECTORY"
                 )
             }

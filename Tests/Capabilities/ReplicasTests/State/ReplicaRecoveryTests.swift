@@ -28,25 +28,6 @@ struct ReplicaRecoveryTests {
         try TestDelivery.all(from: a, to: b)
     }
 
-    /// Returns a copy of the region's present state, on a timeline of its own.
-    private func fork(_ original: RegionFixture) throws -> RegionFixture {
-        let copy = try RegionFixture(original.region)
-        for mutation in original.fixture.log.dropFirst() { try copy.fixture.apply(mutation) }
-        copy.fixture.now = original.fixture.now.adding(days: 1)
-        try copy.store.separateFromOriginal()
-        try copy.fixture.apply(Command(TimelineCommand.declareSuccession))
-        return copy
-    }
-
-    /// Stores what the two regions learn when they meet after a restore.
-    private func introduce(_ successor: RegionFixture, to other: RegionFixture) throws {
-        let members = RegionMembership(lastRemovalAt: successor.fixture.now)
-        let command = SuccessionCommand.acceptSuccessor(
-            region: successor.region, try successor.store.timeline(), replacing: nil, members: members, endpoints: [])
-        try other.fixture.apply(Command(command)).throwIfRefused()
-        try successor.apply(.setHistoryID(of: other.region, to: 1))
-    }
-
     private func deliver(between regions: RegionFixture...) throws {
         for _ in 0..<3 {
             for one in regions {
@@ -76,7 +57,7 @@ struct ReplicaRecoveryTests {
         arguments: Change.allCases, [FeatureLevel.v0_10, .newest])
     func keepsNewerValue(change: Change, linkLevel: FeatureLevel) throws {
         try a.apply(.setLevel(linkLevel, region: "b"))
-        let restored = try fork(a)
+        let restored = try a.fork()
         _ = try a.put("s", "v2", value: "only in b")
         try TestDelivery.all(from: a, to: b)
         switch change {
@@ -88,7 +69,7 @@ struct ReplicaRecoveryTests {
             for number in 2...6 { _ = try restored.put("s", "v\(number)", value: value, stages: ["L\(number)"]) }
         case .removeReplica: try restored.apply(.removeReplicas(.of("s"), regions: ["b"]))
         }
-        try introduce(restored, to: b)
+        try restored.introduce(to: b)
         for id in ["w1", "w2", "w3"] {
             try TestDelivery.all(from: restored, to: b)
             #expect(try b.content("s") == (change == .removeReplica ? nil : restored.content("s")))
@@ -99,9 +80,9 @@ struct ReplicaRecoveryTests {
 
     @Test("a replica keeps no history for a successor that descends from it")
     func dropsKnownValues() throws {
-        let restored = try fork(a)
+        let restored = try a.fork()
         for id in ["v2", "v3"] { _ = try restored.put("s", id, value: id) }
-        try introduce(restored, to: b)
+        try restored.introduce(to: b)
         try TestDelivery.all(from: restored, to: b)
         #expect(try recoverableValues(in: b) == ["v2", "v3"])
     }
@@ -125,11 +106,11 @@ struct ReplicaRecoveryTests {
 
     @Test("a version that lost its ID can be restored as a secret")
     func restoresDisplacedVersion() throws {
-        let restored = try fork(a)
+        let restored = try a.fork()
         _ = try a.put("s", "v2", value: "only in b")
         try TestDelivery.all(from: a, to: b)
         _ = try restored.put("s", "v2")
-        try introduce(restored, to: b)
+        try restored.introduce(to: b)
         try TestDelivery.all(from: restored, to: b)
         try b.apply(.promote(.of("s")))
         try b.fixture.apply(.deleteSecret(.of("s"), .immediately))
@@ -191,23 +172,23 @@ struct ReplicaRecoveryTests {
 
     @Test("a restored primary takes back the epoch that its replica knows")
     func recoversEpoch() throws {
-        let restored = try fork(a)
+        let restored = try a.fork()
         for (former, successor) in [(a, b), (b, a)] {
             try failOver(from: former, to: successor)
             try deliver(between: a, b)
         }
-        try introduce(restored, to: b)
+        try restored.introduce(to: b)
         try deliver(between: restored, b)
         #expect(try [restored, b].map { try $0.replication("s")?.promotionEpoch } == [2, 2])
     }
 
     @Test("of two regions that follow each other, the older one cannot overwrite the newer one")
     func protectsNewerOrphan() throws {
-        let restored = try fork(b)
+        let restored = try b.fork()
         try failOver(from: a, to: b)
         _ = try b.put("s", "v2")
         try deliver(between: a, b)
-        try introduce(restored, to: a)
+        try restored.introduce(to: a)
         try deliver(between: restored, a)
         #expect(try [a, restored].map(orphanState) == [.ahead, .behind])
         try restored.apply(.promote(.of("s")))
@@ -299,5 +280,27 @@ struct ReplicaRecoveryTests {
         let rowBytes: [UInt8] = [7, 1, 114, 0, 0, 0, 0, 0, 0, 0, 6, 0, 0, 0, 0, 0, 0, 1, 1, 3] + positionBytes
         #expect(Array(row.encoded.suffix(rowBytes.count)) == rowBytes)
         #expect(try ReplicationRow(decoding: row.encoded.span.bytes) == row)
+    }
+}
+
+extension RegionFixture {
+    /// Returns a copy of the region's present state, on a timeline of its own.
+    func fork() throws -> RegionFixture {
+        let copy = try RegionFixture(region)
+        for mutation in fixture.log.dropFirst() { try copy.fixture.apply(mutation) }
+        copy.fixture.now = fixture.now.adding(days: 1)
+        try copy.store.separateFromOriginal()
+        try copy.fixture.apply(Command(TimelineCommand.declareSuccession))
+        return copy
+    }
+
+    /// Stores what the two regions learn when they meet after this one's restore.
+    func introduce(to other: RegionFixture) throws {
+        let members = RegionMembership(lastRemovalAt: fixture.now)
+        let command = SuccessionCommand.acceptSuccessor(
+            region: region, try store.timeline(), replacing: try other.store.replicas.timeline(ofRegion: region)?.id,
+            members: members, endpoints: [])
+        try other.fixture.apply(Command(command)).throwIfRefused()
+        try apply(.setHistoryID(of: other.region, to: 1))
     }
 }

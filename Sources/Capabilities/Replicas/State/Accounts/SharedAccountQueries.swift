@@ -35,6 +35,12 @@ package struct SharedAccountQueries: Sendable {
         return try store.replicas.level(ofRegion: home.region, in: txn) ?? .v0_1 >= .v0_11
     }
 
+    /// Whether the home has forgotten its takeover, and this region has the accounts as it sent them after that.
+    func hasAccountsOfLaterHome(in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+        guard let reportedHome = try store.get(ReportedHome.key, in: txn)?.value else { return false }
+        return try home(in: txn)?.outranks(reportedHome) == true && !isRejoining(in: txn)
+    }
+
     package func home(in txn: borrowing some Transaction & ~Copyable) throws -> AccountsHome? {
         try store.get(StoredHome.key, in: txn)?.home
     }
