@@ -8,7 +8,7 @@ extension RegionPromotion {
             return
         }
         (isCompared, self.differences) = (true, differences)
-        if plan.isFollowed || !differences.isEmpty { isFollowed = true }
+        if plan.isFollowed { isFollowed = true }
         if !isPromoted, plan.revertsLostChanges(of: localRegion) {
             alternativeCommand = "conclave region promote --from \(localRegion) --data-dir ITS_DIRECTORY"
         }
@@ -23,8 +23,7 @@ extension RegionPromotion {
                     + "that only it has, including revocations."
             ]
         }
-        guard isFollowed == true else { return [] }
-        let differences = differences ?? []
+        guard let differences, isFollowed == true || !differences.isEmpty else { return [] }
         var lines = ["Region \(region) follows this one, so the promotion overwrites its replicas without a rejoin."]
         guard !differences.isEmpty else { return lines + ["They have no change that this region lacks."] }
         lines.append(String(differences.text(itemsMax: .max).dropLast()))

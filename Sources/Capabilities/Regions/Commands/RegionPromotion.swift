@@ -49,7 +49,7 @@ struct RegionPromotion: RegionPlan, Sendable {
     /// Whether the other region has taken part in finding the ``differences``; nil unless it may follow this one. Nodes
     /// before release 0.13.0 omit this field and the next three.
     var isCompared: Bool?
-    /// True if the other region answers, and follows this one; otherwise nil.
+    /// True if the other region answers, follows this one, and has no primary in this plan; otherwise nil.
     var isFollowed: Bool?
     /// What the other region loses of the items and accounts for which it follows this one.
     var differences: [Difference]?

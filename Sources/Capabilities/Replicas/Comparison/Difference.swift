@@ -83,7 +83,8 @@ package struct Difference: Codable, Equatable, Sendable {
     package var resource: ReplicatedResource?
     /// Between regions: the subject's account.
     package var account: AccountID?
-    /// Between regions, for an identity or a user's key: the version of its account in the other region.
+    /// Between regions, for an identity or a user's key: the version of its account in the other region. A promotion
+    /// omits this and ``position`` if this region has the data of a later takeover.
     package var accountVersion: AccountVersion?
     /// For an item in a resume or a promotion: the position that the other region's replica holds.
     package var position: TimelinePosition?

@@ -229,22 +229,18 @@ package struct RegionComparison: Sendable {
         guard let local = item.local, let remote = item.remote.entry,
             var difference = Difference(kept: local.summary, discarded: remote.summary), !difference.effects.isEmpty
         else { return nil }
-        // A copy from after the later takeover descends from what the other region had before it. A rejoin alone
-        // gives only the epoch.
-        if item.replication?.origin?.orphanState == .ahead, item.replication?.hasJustRejoined == false,
-            try isOnKnownTimeline(remote.position, in: txn)
-        {
-            return nil
-        }
-        difference.position = remote.position == .unknown ? nil : remote.position
-        return try descends(fromRemote: item, with: difference, in: txn) ? nil : difference
+        if try descends(fromRemote: item, with: difference, in: txn) { return nil }
+        guard let position = remote.position, position != .unknown else { return difference }
+        // A rejoin alone gives the epoch of the later takeover, and none of its data.
+        let hasLaterData = item.replication?.origin?.orphanState == .ahead && item.replication?.hasJustRejoined == false
+        if try !hasLaterData || isOnUnknownTimeline(position, in: txn) { difference.position = position }
+        return difference
     }
 
-    /// False for a position on a timeline that began after this cluster's backup, which no takeover here can follow.
-    private func isOnKnownTimeline(_ position: TimelinePosition?, in txn: borrowing ReadTransaction) throws -> Bool {
-        guard let position, position != .unknown else { return false }
+    /// Whether the position's timeline began after this cluster's backup, and so after every takeover that it knows.
+    private func isOnUnknownTimeline(_ position: TimelinePosition, in txn: borrowing ReadTransaction) throws -> Bool {
         let timeline = try store.timeline(in: txn)
-        return position.timeline == timeline.id || timeline.descends(from: position.timeline)
+        return position.timeline != timeline.id && !timeline.descends(from: position.timeline)
     }
 
     private func planRejoin(of item: Item) -> Difference? {
@@ -311,6 +307,12 @@ package struct RegionComparison: Sendable {
             return
         }
         if purpose != .verification { remoteVersions[account] = remote.accountVersion }
+        if purpose == .promotion, let version = remote.accountVersion,
+            try store.sharedAccounts.hasAccountsOfLaterHome(in: txn),
+            try !isOnUnknownTimeline(version.position, in: txn)
+        {
+            remoteVersions[account] = nil
+        }
         remotelyRevokedKeyIDs.formUnion(remote.revokedKeyIDs)
         userKeys.add(kept: kept?.summary, discarded: discarded?.summary, in: account)
         guard var difference = Difference(kept: kept?.summary, discarded: discarded?.summary) else { return }
@@ -326,9 +328,7 @@ package struct RegionComparison: Sendable {
         let accounts = store.sharedAccounts
         // A former home has no version until its first change.
         guard let version else { return try accounts.accountVersion(of: account, in: txn) != nil }
-        if try accounts.includes(version, of: account, in: txn) { return true }
-        return try accounts.hasAccountsOfLaterHome(in: txn) && version.region == store.scope.region
-            && isOnKnownTimeline(version.position, in: txn)
+        return try accounts.includes(version, of: account, in: txn)
     }
 
     /// Leaves the notes without an account, since a resume has nothing to fetch for them.

@@ -65,15 +65,14 @@ package struct PromotionPlan: Sendable {
     package var unpairedRegions: [String] = []
     /// Whether a switch-over from or to the lost region is unfinished.
     package var endsSwitchOver = false
-    /// Whether the other region has said that it follows this one, as after a restore to before its takeover. The
-    /// promotion then overwrites it without a rejoin.
+    /// Whether the other region may follow this one, as after a restore to before its takeover. The promotion then
+    /// overwrites it without a rejoin.
+    package var mayBeFollowed = false
+    /// Whether it has said so, and is the primary of nothing in this plan.
     package var isFollowed = false
-    /// Whether this region has rejoined or was restored, and the other has not confirmed its role since.
-    package var hasUnconfirmedRoles = false
     /// What the other region loses as a follower; nil unless the regions were compared.
     package var differences: [Difference]?
 
-    package var mayBeFollowed: Bool { isFollowed || hasUnconfirmedRoles }
     package var hasResources: Bool { !replicas.isEmpty || !parameters.isEmpty }
 
     /// A hash that identifies the plan.

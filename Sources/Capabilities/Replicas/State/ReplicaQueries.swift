@@ -78,11 +78,6 @@ package struct ReplicaQueries: Sendable {
             let pairedRegions = try regions(in: txn)
             let home = try store.sharedAccounts.home(in: txn)
             var plan = PromotionPlan(movesHome: home?.region == region && region != store.scope.region)
-            plan.isFollowed =
-                try plan.movesHome && store.get(ReportedHome.key, in: txn)?.value.region == store.scope.region
-            plan.hasUnconfirmedRoles =
-                try plan.movesHome && store.sharedAccounts.isRejoining(in: txn)
-                || hasQuestionSinceRestore(for: region, in: txn)
             var highestEpoch = pairedRegions.reduce(home?.promotionEpoch ?? 0) { max($0, $1.lastPromotion?.epoch ?? 0) }
             var otherRegions = Set(plan.movesHome ? home?.sharedWithRegions ?? [] : [])
             try forEachReplication(in: txn) { row in
@@ -96,8 +91,6 @@ package struct ReplicaQueries: Sendable {
                 }
                 if case .parameter(let id, _) = row.resource { plan.parameters.append(id) }
                 if origin.isOrphaned { plan.orphans.append(row.resource.arn(in: store.scope)) }
-                if origin.orphanState == .ahead || origin.orphanState == .behind { plan.isFollowed = true }
-                if row.replication.hasJustRejoined, !origin.isOrphaned { plan.hasUnconfirmedRoles = true }
                 otherRegions.formUnion(origin.otherReplicas.map(\.region))
             }
             if plan.hasResources || plan.movesHome {
@@ -106,25 +99,13 @@ package struct ReplicaQueries: Sendable {
             plan.endsSwitchOver =
                 try store.standby.activeSwitchOver(in: txn)?.target == region
                 || store.contains(IncomingSwitchOver.key(of: region), in: txn)
+            try checkWhetherFollowed(by: region, for: &plan, in: txn)
             otherRegions.remove(store.scope.region)
             plan.epoch = PromotionRank(promotionEpoch: highestEpoch, region: region).nextPromotionEpoch
             plan.followingRegions = otherRegions.intersection(pairedRegions.map(\.region.name)).sorted()
             plan.unpairedRegions = otherRegions.subtracting(plan.followingRegions).sorted()
             return plan
         }
-    }
-
-    /// Whether this cluster was restored or reverted, and `region` has yet to confirm that it has a replica's primary.
-    private func hasQuestionSinceRestore(for region: String, in txn: borrowing ReadTransaction) throws -> Bool {
-        guard try store.timeline(in: txn).parent != nil else { return false }
-        var hasQuestion = false
-        for kind in [ReplicatedResource.Kind.secret, .parameter] where !hasQuestion {
-            try forEachDelivery(to: region, of: kind, in: txn) { _, row in
-                hasQuestion = row.kind == .resendRequested
-                return hasQuestion ? .stop : .continue
-            }
-        }
-        return hasQuestion
     }
 
     package func forEachReplication(

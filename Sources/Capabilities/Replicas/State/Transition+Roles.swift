@@ -68,13 +68,12 @@ extension Transition {
     ) throws {
         let region = source.region
         var replication = try store.replicas.replication(of: resource.number, in: txn)
-        // The sender has followed a takeover that this region forgot, and lacks changes that this replica holds. Taking
-        // back that epoch keeps the sender's independent item from overwriting them.
+        // The sender has made its replica independent, and lacks changes that this one holds. It had followed a takeover
+        // that this region forgot. With that takeover's epoch, this replica refuses the independent item.
         if mutation.level >= .v0_13, var origin = replication?.origin, origin.orphanState == .behind,
-            source.hasDiverged,
-            source.header?.followedEpoch == nil
+            origin.promotionEpoch == 0, source.hasDiverged, source.header?.followedEpoch == nil
         {
-            origin.promotionEpoch = origin.rank.nextPromotionEpoch
+            origin.promotionEpoch = 1
             try save(.replica(origin), of: resource, in: &txn)
         }
         guard let replica = replication?.replica(in: region) else { return try verifyPrimary(of: resource, in: &txn) }

@@ -2,6 +2,8 @@ import Testing
 
 @testable import Identities
 @testable import Replicas
+@testable import Secrets
+@testable import SecretsSupport
 @testable import State
 @testable import StateSupport
 
@@ -133,6 +135,7 @@ struct PromotionPlanTests {
         try deliver(between: abandoned, restoredB)
         let plan = try plan(of: abandoned, from: restoredB)
         #expect(plan.differences?.contains { $0.name.contains(change.subject) } == true)
+        #expect(plan.revertsLostChanges(of: "a"))
     }
 
     @Test("a restored primary that has received its successor's data is newer", arguments: Change.allCases)
@@ -149,7 +152,7 @@ struct PromotionPlanTests {
         try deliver(between: restoredA, b)
         try restoredB.introduce(to: restoredA)
         try deliver(between: restoredA, restoredB)
-        #expect(try plan(of: restoredA, from: restoredB).differences == [])
+        #expect(try !plan(of: restoredA, from: restoredB).revertsLostChanges(of: "a"))
         #expect(try plan(of: restoredB, from: restoredA).revertsLostChanges(of: "b"))
     }
 
@@ -161,6 +164,23 @@ struct PromotionPlanTests {
         #expect(try restored.store.replicas.promotionPlan(from: "a").mayBeFollowed)
         try deliver(between: a, restored)
         #expect(try !restored.store.replicas.promotionPlan(from: "a").mayBeFollowed)
+    }
+
+    @Test("a paused copy, which overwrites nothing, is not compared")
+    func rehearsal() throws {
+        let (older, _) = try restoreBoth(around: .secretValue)
+        try older.store.separateFromOriginal()
+        try older.apply(.setPaused(true, region: "b"))
+        #expect(try !older.store.replicas.promotionPlan(from: "b").mayBeFollowed)
+    }
+
+    @Test("a region that also has a primary of its own is no mere follower")
+    func followerWithOwnPrimary() throws {
+        let (older, newer) = try restoreBoth(around: .secretValue)
+        #expect(try plan(of: older, from: newer).isFollowed)
+        try newer.create("own", "one", replicas: ReplicaRequest([.init(region: "a")])).throwIfRefused()
+        try deliver(between: older, newer)
+        #expect(try !plan(of: older, from: newer).isFollowed)
     }
 
     @Test("a primary loses nothing before its rejoin, whose plan names the losses", arguments: Change.allCases)
