@@ -240,3 +240,19 @@ def test_promotion_names_what_a_follower_loses_after_both_regions_were_restored(
     standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
     wait_for_value(home, "moved", "2")
     wait_for_keys(standby, [key], working=True)
+
+
+def test_resume_of_a_standby_names_what_its_restored_primary_lacks(standby: Regions, tmp_path: Path) -> None:
+    home, away = standby.nodes
+    for name in ("changed", "unchanged"):
+        standby.create_replicated(name, "1")
+    operator(home, "snapshot", "save", tmp_path / "home")
+    home.client().put_secret_value(SecretId="changed", SecretString="2")
+    wait_for_value(away, "changed", "2")
+    operator(away, "snapshot", "save", tmp_path / "away")
+    standby.restore(home, tmp_path / "home")
+    operator(home, "resume", "--keep-restored", "--yes")
+    standby.restore(away, tmp_path / "away")
+    plan = operator(away, "resume", "--dry-run")
+    assert "secret:changed" in plan and "secret:unchanged" not in plan and "Nothing is lost" not in plan, plan
+    assert "secret:changed" in conclave("region", "resume", HOME, "--data-dir", away.data).stderr

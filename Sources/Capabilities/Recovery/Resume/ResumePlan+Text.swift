@@ -82,7 +82,8 @@ extension ResumePlan {
     /// What is left for the operator to do, as clauses.
     package var warnings: [String] {
         linkWarnings + regions.compactMap(\.takeoverWarning) + regions.compactMap(\.wideningWarning)
-            + regions.compactMap(\.revocationWarning) + (newerBackup?.warnings ?? [])
+            + regions.compactMap(\.revocationWarning) + regions.compactMap(\.newerHereWarning)
+            + (newerBackup?.warnings ?? [])
             + (backupProblem.map { ["this node cannot save backups: \($0)"] } ?? [])
     }
 
@@ -151,12 +152,14 @@ extension ResumePlan.PausedRegion {
                 + "accounts will go back to the restored time: newer values and revocations may be lost.\n"
         case .compared:
             "Region \(region) will be resumed.\(losesNothing ? " Nothing is lost." : "")\n"
-                + takenText + lostText(isReverted: isReverted) + notes.text(itemsMax: .max)
+                + takenText + lostText(isReverted: isReverted) + notes.text(itemsMax: .max) + newerHereText
                 + (takeoverWarning.map { "Note: \($0).\n" } ?? "")
         }
     }
 
-    private var losesNothing: Bool { (taken + lost + notes).allSatisfy { $0.effects == [.rootKeyStaysLocal] } }
+    private var losesNothing: Bool {
+        newerHere == nil && (taken + lost + notes).allSatisfy { $0.effects == [.rootKeyStaysLocal] }
+    }
 
     fileprivate var revocationWarning: String? {
         let keyIDs = notes.filter { $0.effects == [.accessKeyRevokedElsewhere] }.map(\.name)
@@ -176,6 +179,20 @@ extension ResumePlan.PausedRegion {
         guard count > 0 else { return nil }
         return "changes of region \(region) that were reverted, which may give somebody access back: \(count); "
             + "repeat the revocations that the plan lists"
+    }
+
+    fileprivate var newerHereWarning: String? {
+        guard let newerHere, let example = newerHere.first else { return nil }
+        return "region \(region) may lack changes of replicas and accounts here, and overwrites them "
+            + "(\(newerHere.count), such as \(example)); repeat those changes there, revocations first"
+    }
+
+    private var newerHereText: String {
+        guard let newerHere else { return "" }
+        return "Region \(region) was restored or reverted to a time before it sent changes of these replicas and "
+            + "accounts. Its deliveries will overwrite them, including policies and keys, and only the values stay "
+            + "recoverable. Before you go on, read them here, and repeat in \(region) what it lacks:\n"
+            + newerHere.map { "  \($0)\n" }.joined()
     }
 
     private var takenText: String {

@@ -20,6 +20,9 @@ package struct ResumePlan: Codable, Sendable {
         package var taken: [Difference] = []
         package var lost: [Difference] = []
         package var notes: [Difference] = []
+        /// The replicas and accounts here with changes that the region has lost in a restore of its own, as ARNs. Nil if
+        /// there are none, and from nodes before release 0.13.0.
+        package var newerHere: [String]?
         /// Why the region awaits another decision after the plan was carried out.
         package var problem: String?
     }
@@ -116,6 +119,7 @@ package struct ResumePlan: Codable, Sendable {
             bytes.write(region.taken.digest)
             bytes.write(region.lost.digest)
         }
+        for arns in regions.compactMap(\.newerHere) { bytes.write(list: arns) { $0.write($1) } }
         if let isReverted {
             bytes.write(isReverted)
             // Consent to a plan that loses nothing must not cover a region or backup that has since stopped answering.

@@ -123,11 +123,26 @@ package struct RegionResumer: Sendable {
                 }
                 plan.regions.append(
                     .init(
-                        region: region, state: .compared, taken: changes.taken, lost: changes.lost, notes: changes.notes
+                        region: region, state: .compared, taken: changes.taken, lost: changes.lost,
+                        notes: changes.notes,
+                        newerHere: try await changesLost(by: region)
                     ))
             }
         }
         return plan
+    }
+
+    /// Returns the ARNs of what has changes here that `region` has lost; nil if there are none.
+    private func changesLost(by region: String) async throws -> [String]? {
+        let store = localCluster.store
+        guard let timeline = try await localCluster.currentTimeline(of: region, on: group), timeline.parent != nil
+        else {
+            return nil
+        }
+        let arns = try await localCluster.runtime.runBlocking {
+            try store.replicas.changesReceived(from: region, outside: timeline)
+        }
+        return arns.isEmpty ? nil : arns
     }
 
     /// Learns both feature levels first, since the stored ones are as old as the backup.

@@ -1,7 +1,7 @@
 internal import CommandLine
 package import NIOCore
 internal import Replicas
-internal import State
+package import State
 
 /// This cluster's side of the links to one region. A session ends when it changes.
 struct LinkMode: Equatable, Sendable {
@@ -97,6 +97,14 @@ extension LocalClusterContext {
 
     private func regionsWithoutVerdict() throws -> [Region] {
         try store.replicas.regions().map(\.region).filter { try !store.replicas.isSuccessionAccepted(by: $0.name) }
+    }
+
+    /// Asks the region if it can be dialled, since a copy's record is as old as its backup.
+    package func currentTimeline(of name: String, on group: any EventLoopGroup) async throws -> ClusterTimeline? {
+        guard let region = try store.replicas.region(name)?.region else { return nil }
+        // Error ignored: the stored timeline is then the best evidence.
+        let greeting = try? await RegionDialer(localCluster: self, region: region, group: group).connect().greeting
+        return try greeting?.introduction?.timeline ?? store.replicas.timeline(ofRegion: name)
     }
 
     // MARK: Links

@@ -9,6 +9,7 @@ extension RegionPromotion {
         }
         (isCompared, self.differences) = (true, differences)
         if plan.isFollowed { isFollowed = true }
+        if plan.holdsLostChanges { holdsLostChanges = true }
         if !isPromoted, plan.revertsLostChanges(of: localRegion) {
             alternativeCommand = "conclave region promote --from \(localRegion) --data-dir ITS_DIRECTORY"
         }
@@ -27,7 +28,14 @@ extension RegionPromotion {
         var lines = ["Region \(region) follows this one, so the promotion overwrites its replicas without a rejoin."]
         guard !differences.isEmpty else { return lines + ["They have no change that this region lacks."] }
         lines.append(String(differences.text(itemsMax: .max).dropLast()))
-        guard let alternativeCommand else { return lines }
+        guard let alternativeCommand else {
+            guard holdsLostChanges == true else { return lines }
+            return lines + [
+                "",
+                "This region has changes that \(region) has lost in a restore or a revert, and the promotion keeps them. "
+                    + "What is listed above is that region's older state, unless it was changed there since.",
+            ]
+        }
         return lines + [
             "",
             "Warning: Region \(region) has changes that this region has lost in a restore or a revert. To keep them, "

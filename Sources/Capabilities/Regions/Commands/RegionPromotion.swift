@@ -47,12 +47,14 @@ struct RegionPromotion: RegionPlan, Sendable {
     /// What is left to do, once promoted. Nodes before release 0.12.0 omit this field.
     var nextSteps: [String]?
     /// Whether the other region has taken part in finding the ``differences``; nil unless it may follow this one. Nodes
-    /// before release 0.13.0 omit this field and the next three.
+    /// before release 0.13.0 omit this field and the next four.
     var isCompared: Bool?
     /// True if the other region answers, follows this one, and has no primary in this plan; otherwise nil.
     var isFollowed: Bool?
     /// What the other region loses of the items and accounts for which it follows this one.
     var differences: [Difference]?
+    /// True if this region has changes that the compared region has lost; otherwise nil.
+    var holdsLostChanges: Bool?
     /// The promotion to run in the other region instead, if that has changes that this one has lost.
     var alternativeCommand: String?
 
@@ -131,7 +133,9 @@ struct RegionPromotion: RegionPlan, Sendable {
         if let nextSteps {
             lines += ["", "Left to do:"] + nextSteps.enumerated().map { "\($0 + 1). \($1.asOneLine)" }
         }
-        return (readiness.map { "What this region lacks:\n\($0.details.plainText)\n" } ?? "")
+        // Between followers, the report would only repeat the findings that advise a promotion.
+        let report = isFollowed == true ? nil : readiness
+        return (report.map { "What this region lacks:\n\($0.details.plainText)\n" } ?? "")
             + lines.map { $0 + "\n" }.joined()
     }
 

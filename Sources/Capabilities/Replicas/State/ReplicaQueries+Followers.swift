@@ -1,9 +1,9 @@
 internal import LMDB
-internal import State
+package import State
 
-/// Finds out whether two regions follow each other, before one is promoted (regions.md R3).
+/// Finds the followers that restores have left ahead of the region that they follow (regions.md R3, R14).
 extension ReplicaQueries {
-    /// Sets ``PromotionPlan/mayBeFollowed`` and ``PromotionPlan/isFollowed``.
+    /// Sets ``PromotionPlan/mayBeFollowed``, and what the plan says of such a follower.
     func checkWhetherFollowed(by region: String, for plan: inout PromotionPlan, in txn: borrowing ReadTransaction)
         throws
     {
@@ -24,6 +24,33 @@ extension ReplicaQueries {
         plan.isFollowed =
             isMutual && isHomeMutual == plan.movesHome
             && plan.orphans.count == plan.replicas.count + plan.parameters.count
+        guard plan.mayBeFollowed, let timeline = try self.timeline(ofRegion: region, in: txn) else { return }
+        plan.holdsLostChanges = try !changesReceived(from: region, outside: timeline, in: txn).isEmpty
+    }
+
+    /// Returns the ARNs of the replicas, and of the accounts' roots, with a change from `region` that is no part of
+    /// `timeline`. It reads every replication row.
+    package func changesReceived(from region: String, outside timeline: ClusterTimeline) throws -> [String] {
+        try store.environment.read { txn in try changesReceived(from: region, outside: timeline, in: txn) }
+    }
+
+    private func changesReceived(
+        from region: String, outside timeline: ClusterTimeline, in txn: borrowing ReadTransaction
+    ) throws -> [String] {
+        var arns: [String] = []
+        for (account, syncState) in try store.sharedAccounts.syncStates(in: txn) where syncState == .follows {
+            guard let version = try store.sharedAccounts.accountVersion(of: account, in: txn),
+                version.region == region, !version.isInitial, !timeline.includes(version.position)
+            else { continue }
+            arns.append(store.comparisons.rootARN(of: account))
+        }
+        try forEachReplication(in: txn) { row in
+            guard let origin = row.replication.origin, origin.region == region, origin.position.index != .max,
+                !timeline.includes(origin.position)
+            else { return }
+            arns.append(row.resource.arn(in: store.scope))
+        }
+        return arns
     }
 
     /// Whether this cluster was restored or reverted, and `region` has yet to confirm that it has a replica's primary.

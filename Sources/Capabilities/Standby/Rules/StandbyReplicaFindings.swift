@@ -91,14 +91,17 @@ extension Finding {
                 (
                     cause + "This region knows of the later takeover. The fix takes over all primaries of \(region), "
                         + "and the accounts if it is their home. It first shows a plan, which says if \(region) has "
-                        + "newer changes. To make only this replica writable instead: \(command)",
+                        + "newer changes."
+                        // A former primary that has received nothing may be the older side, and this fix has no plan.
+                        + (row.replication.hasJustRejoined
+                            ? "" : " To make only this replica writable instead: \(command)"),
                     "conclave region promote --from \(region) --data-dir DIRECTORY"
                 )
             case .behind:
                 (
                     cause + "Run the command on a node of \(region), which knows of the later takeover. It takes over "
                         + "all primaries of this region. It first shows a plan, which says if this region has newer "
-                        + "changes. The finding there also has a fix for this replica alone.",
+                        + "changes.",
                     "conclave region promote --from \(scope.region) --data-dir ITS_DIRECTORY"
                 )
             }

@@ -69,7 +69,7 @@ struct PromotionPlanTests {
         return plan
     }
 
-    /// Expects that only the plan of `older` names the change, and advises the other promotion.
+    /// Expects that the plan of `older` names the change, and that only this plan advises the other promotion.
     private func expect(_ change: Change, onlyIn newer: RegionFixture, notIn older: RegionFixture) throws {
         let losing = try plan(of: older, from: newer)
         #expect(losing.differences?.map { $0.name.contains(change.subject) ? $0.effects : [] } == [[change.effect]])
@@ -91,8 +91,13 @@ struct PromotionPlanTests {
     }
 
     /// Restores `a` to before the change, and `b` to after it. In between, `b` takes over, and `a` rejoins.
-    private func restoreBoth(around change: Change) throws -> (older: RegionFixture, newer: RegionFixture) {
+    ///
+    /// - Parameter ownChange: What the restored `a` changes before it hears of the takeover.
+    private func restoreBoth(around change: Change, ownChange: Change? = nil) throws -> (
+        older: RegionFixture, newer: RegionFixture
+    ) {
         let restoredA = try a.fork()
+        try ownChange?.apply(in: restoredA)
         try change.apply(in: a)
         try deliver(between: a, b)
         let restoredB = try b.fork()
@@ -107,6 +112,25 @@ struct PromotionPlanTests {
     func bothRestored(change: Change) throws {
         let (older, newer) = try restoreBoth(around: change)
         try expect(change, onlyIn: newer, notIn: older)
+        #expect(try plan(of: newer, from: older).holdsLostChanges && !plan(of: older, from: newer).holdsLostChanges)
+    }
+
+    @Test("the newer region's plan names what the older one has changed since its restore", arguments: Change.allCases)
+    func bothHaveChanged(change: Change) throws {
+        let (older, newer) = try restoreBoth(
+            around: change == .secretTags ? .secretValue : .secretTags, ownChange: change)
+        #expect(try plan(of: newer, from: older).differences?.contains { $0.name.contains(change.subject) } == true)
+    }
+
+    @Test("a restored standby names what its restored primary lacks", arguments: Change.allCases)
+    func standbyIsNewer(change: Change) throws {
+        let earlier = try a.fork()
+        try change.apply(in: a)
+        try deliver(between: a, b)
+        let subject = change == .userPolicy ? ":root" : change.subject
+        let lacking = try b.store.replicas.changesReceived(from: "a", outside: earlier.store.timeline())
+        #expect(lacking.map { $0.contains(subject) } == [true])
+        #expect(try b.store.replicas.changesReceived(from: "a", outside: a.fork().store.timeline()) == [])
     }
 
     @Test("an older item that is made independent does not overwrite the newer one", arguments: ItemKind.allCases)
