@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import uuid
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -65,7 +66,10 @@ def test_resume_takes_back_what_the_standby_has(app_regions: Regions) -> None:
 @pytest.mark.parametrize("has_backup", [False, True])
 def test_revert_is_announced_and_the_rotated_password_returns(app_regions: Regions, tmp_path: Path, has_backup) -> None:
     def rotate() -> None:
-        version = home.client().rotate_secret(SecretId="db", RotationLambdaARN=created.stdout.strip())["VersionId"]
+        version = str(uuid.uuid4())
+        request = {"SecretId": "db", "RotationLambdaARN": created.stdout.strip(), "ClientRequestToken": version}
+        # A restarted primary refuses until its standby has confirmed that it has not taken over.
+        wait_for(lambda: outcome(home.client().rotate_secret, **request) == "ok", 30, "the rotation to start")
         assert wait_for_event(home, "db", version, "succeeded", "stepFailed")["Kind"] == "succeeded"
 
     home = app_regions.home
