@@ -255,4 +255,8 @@ def test_resume_of_a_standby_names_what_its_restored_primary_lacks(standby: Regi
     standby.restore(away, tmp_path / "away")
     plan = operator(away, "resume", "--dry-run")
     assert "secret:changed" in plan and "secret:unchanged" not in plan and "Nothing is lost" not in plan, plan
+    home.kill()
+    assert "could not be asked whether it was restored too" in operator(away, "resume", "--dry-run")
+    standby.start(home)
+    wait_for(lambda: "secret:changed" in operator(away, "resume", "--dry-run"), 60, "the primary to answer")
     assert "secret:changed" in conclave("region", "resume", HOME, "--data-dir", away.data).stderr

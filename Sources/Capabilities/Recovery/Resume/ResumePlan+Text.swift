@@ -44,7 +44,7 @@ extension ResumePlan {
             if !regions.isEmpty { text += "A region that still reaches the original will refuse the resume.\n" }
         }
         if let rejectedBy { text += "Region \(rejectedBy) last reported another cluster in this place.\n" }
-        text += regions.map { $0.text(isReverted: isReverted == true) }.joined()
+        text += regions.map { $0.text(isReverted: isReverted == true) + $0.uncheckedPrimaryText }.joined()
         text += newerBackup?.text(for: directory) ?? ""
         if hasUncomparedBackup == true {
             text += "The backup has not been compared yet, and may have values and revocations that this cluster "
@@ -158,7 +158,8 @@ extension ResumePlan.PausedRegion {
     }
 
     private var losesNothing: Bool {
-        newerHere == nil && (taken + lost + notes).allSatisfy { $0.effects == [.rootKeyStaysLocal] }
+        newerHere == nil && isPrimaryUnchecked != true
+            && (taken + lost + notes).allSatisfy { $0.effects == [.rootKeyStaysLocal] }
     }
 
     fileprivate var revocationWarning: String? {
@@ -184,15 +185,21 @@ extension ResumePlan.PausedRegion {
     fileprivate var newerHereWarning: String? {
         guard let newerHere, let example = newerHere.first else { return nil }
         return "region \(region) may lack changes of replicas and accounts here, and overwrites them "
-            + "(\(newerHere.count), such as \(example)); repeat those changes there, revocations first"
+            + "(\(newerHere.count), such as \(example)); the node's log lists them all; repeat those changes there, revocations first"
     }
 
     private var newerHereText: String {
         guard let newerHere else { return "" }
         return "Region \(region) was restored or reverted to a time before it sent changes of these replicas and "
-            + "accounts. Its deliveries will overwrite them, including policies and keys, and only the values stay "
-            + "recoverable. Before you go on, read them here, and repeat in \(region) what it lacks:\n"
-            + newerHere.map { "  \($0)\n" }.joined()
+            + "accounts. Its deliveries will overwrite them, and only the values stay recoverable. It may also bring "
+            + "back deleted items, and access to KMS keys. Before you go on, read these here, and repeat in \(region) "
+            + "what it lacks. That does not shorten this list:\n" + newerHere.map { "  \($0)\n" }.joined()
+    }
+
+    fileprivate var uncheckedPrimaryText: String {
+        guard isPrimaryUnchecked == true else { return "" }
+        return "Region \(region) could not be asked whether it was restored too. If it went back further than this "
+            + "cluster, its deliveries will overwrite the newer replicas and accounts here.\n"
     }
 
     private var takenText: String {

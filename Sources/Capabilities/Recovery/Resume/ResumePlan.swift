@@ -23,6 +23,8 @@ package struct ResumePlan: Codable, Sendable {
         /// The replicas and accounts here with changes that the region has lost in a restore of its own, as ARNs. Nil if
         /// there are none, and from nodes before release 0.13.0.
         package var newerHere: [String]?
+        /// True if this cluster follows the region, and could not ask it for ``newerHere``; otherwise nil.
+        package var isPrimaryUnchecked: Bool?
         /// Why the region awaits another decision after the plan was carried out.
         package var problem: String?
     }

@@ -124,25 +124,27 @@ package struct RegionResumer: Sendable {
                 plan.regions.append(
                     .init(
                         region: region, state: .compared, taken: changes.taken, lost: changes.lost,
-                        notes: changes.notes,
-                        newerHere: try await changesLost(by: region)
+                        notes: changes.notes
                     ))
             }
         }
+        for index in plan.regions.indices { try await addChangesLostByPrimary(to: &plan.regions[index]) }
         return plan
     }
 
-    /// Returns the ARNs of what has changes here that `region` has lost; nil if there are none.
-    private func changesLost(by region: String) async throws -> [String]? {
-        let store = localCluster.store
-        guard let timeline = try await localCluster.currentTimeline(of: region, on: group), timeline.parent != nil
+    /// If this cluster follows the region, lists what that has lost in a restore of its own, and will overwrite here.
+    private func addChangesLostByPrimary(to region: inout ResumePlan.PausedRegion) async throws {
+        let (store, name) = (localCluster.store, region.region)
+        guard try await localCluster.runtime.runBlocking({ try store.replicas.follows(name) }) else { return }
+        guard region.state == .compared, let timeline = try await localCluster.currentTimeline(of: name, on: group)
         else {
-            return nil
+            region.isPrimaryUnchecked = true
+            return
         }
         let arns = try await localCluster.runtime.runBlocking {
-            try store.replicas.changesReceived(from: region, outside: timeline)
+            try store.replicas.changesReceived(from: name, outside: timeline)
         }
-        return arns.isEmpty ? nil : arns
+        if !arns.isEmpty { region.newerHere = arns }
     }
 
     /// Learns both feature levels first, since the stored ones are as old as the backup.
@@ -197,6 +199,11 @@ package struct RegionResumer: Sendable {
             localCluster.logger.notice(
                 "a resume does not take a region's change",
                 metadata: ["region": "\(region.region)", "change": "\(loss.text)"])
+        }
+        for arn in region.newerHere ?? [] {
+            localCluster.logger.notice(
+                "a resume lets a restored region overwrite changes that it may lack",
+                metadata: ["region": "\(region.region)", "arn": "\(arn)"])
         }
         if region.state == .olderRelease { try await propose(.release(region: region.region, hold)) }
     }

@@ -99,12 +99,12 @@ extension LocalClusterContext {
         try store.replicas.regions().map(\.region).filter { try !store.replicas.isSuccessionAccepted(by: $0.name) }
     }
 
-    /// Asks the region if it can be dialled, since a copy's record is as old as its backup.
+    /// Asks the region, since a copy's record is as old as its backup. Returns nil if it cannot be dialled.
     package func currentTimeline(of name: String, on group: any EventLoopGroup) async throws -> ClusterTimeline? {
         guard let region = try store.replicas.region(name)?.region else { return nil }
-        // Error ignored: the stored timeline is then the best evidence.
-        let greeting = try? await RegionDialer(localCluster: self, region: region, group: group).connect().greeting
-        return try greeting?.introduction?.timeline ?? store.replicas.timeline(ofRegion: name)
+        let dialer = RegionDialer(localCluster: self, region: region, group: group)
+        // Error ignored: the caller reports that the region could not be asked.
+        return try? await dialer.connect().greeting.introduction?.timeline
     }
 
     // MARK: Links

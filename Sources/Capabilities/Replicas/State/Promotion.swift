@@ -70,7 +70,7 @@ package struct PromotionPlan: Sendable {
     package var mayBeFollowed = false
     /// Whether it has said so, and is the primary of nothing in this plan.
     package var isFollowed = false
-    /// Whether this region has changes that such a follower has sent, and has since lost in a restore or a revert.
+    /// Whether a replica here has changes that such a follower has sent, and has since lost in a restore or a revert.
     package var holdsLostChanges = false
     /// What the other region loses as a follower; nil unless the regions were compared.
     package var differences: [Difference]?

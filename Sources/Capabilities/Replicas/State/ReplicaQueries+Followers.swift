@@ -25,25 +25,38 @@ extension ReplicaQueries {
             isMutual && isHomeMutual == plan.movesHome
             && plan.orphans.count == plan.replicas.count + plan.parameters.count
         guard plan.mayBeFollowed, let timeline = try self.timeline(ofRegion: region, in: txn) else { return }
-        plan.holdsLostChanges = try !changesReceived(from: region, outside: timeline, in: txn).isEmpty
+        plan.holdsLostChanges = try !replicas(of: region, outside: timeline, in: txn).isEmpty
     }
 
-    /// Returns the ARNs of the replicas, and of the accounts' roots, with a change from `region` that is no part of
+    /// Whether the accounts or any replica here follow `region`.
+    package func follows(_ region: String) throws -> Bool {
+        let plan = try promotionPlan(from: region)
+        return plan.hasResources || plan.movesHome
+    }
+
+    /// Returns the ARNs of the accounts' roots and of the replicas that have a change from `region` which is no part of
     /// `timeline`. It reads every replication row.
     package func changesReceived(from region: String, outside timeline: ClusterTimeline) throws -> [String] {
-        try store.environment.read { txn in try changesReceived(from: region, outside: timeline, in: txn) }
+        try store.environment.read { txn in
+            let knownTimeline = try self.timeline(ofRegion: region, in: txn) ?? .founding
+            var arns: [String] = []
+            for (account, syncState) in try store.sharedAccounts.syncStates(in: txn) where syncState == .follows {
+                // A home that took back lost identities in an earlier resume has kept their version.
+                guard let version = try store.sharedAccounts.accountVersion(of: account, in: txn),
+                    version.region == region, !version.isInitial, knownTimeline.includes(version.position),
+                    !timeline.includes(version.position)
+                else { continue }
+                arns.append(store.comparisons.rootARN(of: account))
+            }
+            return try arns + replicas(of: region, outside: timeline, in: txn)
+        }
     }
 
-    private func changesReceived(
-        from region: String, outside timeline: ClusterTimeline, in txn: borrowing ReadTransaction
-    ) throws -> [String] {
+    private func replicas(of region: String, outside timeline: ClusterTimeline, in txn: borrowing ReadTransaction)
+        throws
+        -> [String]
+    {
         var arns: [String] = []
-        for (account, syncState) in try store.sharedAccounts.syncStates(in: txn) where syncState == .follows {
-            guard let version = try store.sharedAccounts.accountVersion(of: account, in: txn),
-                version.region == region, !version.isInitial, !timeline.includes(version.position)
-            else { continue }
-            arns.append(store.comparisons.rootARN(of: account))
-        }
         try forEachReplication(in: txn) { row in
             guard let origin = row.replication.origin, origin.region == region, origin.position.index != .max,
                 !timeline.includes(origin.position)

@@ -112,7 +112,9 @@ struct PromotionPlanTests {
     func bothRestored(change: Change) throws {
         let (older, newer) = try restoreBoth(around: change)
         try expect(change, onlyIn: newer, notIn: older)
-        #expect(try plan(of: newer, from: older).holdsLostChanges && !plan(of: older, from: newer).holdsLostChanges)
+        let alternative = try plan(of: newer, from: older)
+        #expect(alternative.holdsLostChanges || alternative.differences == [])
+        #expect(try !plan(of: older, from: newer).holdsLostChanges)
     }
 
     @Test("the newer region's plan names what the older one has changed since its restore", arguments: Change.allCases)
