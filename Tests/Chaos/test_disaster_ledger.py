@@ -229,6 +229,13 @@ def test_undo_changes_exactly_the_selection_wherever_it_was_written(history, wri
     assert all(violation.causes == ({"delivery"} if writer == "b" else set()) for violation in violations)
 
 
+@pytest.mark.parametrize(("replicas", "expected"), [({SECRET.item}, []), (set(), [Check.UNDO_WRONG])])
+def test_replica_outside_the_selection_may_get_a_delivery_during_an_undo(history, replicas, expected):
+    history.record("b", {SECRET: "v2"}, 2)
+    undo = Undo("a", MOMENT, {SECRET: "v1"}, {SECRET: "v2"}, author="script", replicas=frozenset(replicas))
+    assert checks(check_undo(history, undo)) == expected
+
+
 def test_undo_recreates_a_secret_with_its_last_policy(history):
     deleted = {SECRET: None, POLICY: None}
     history.record("a", {POLICY: DENIED}, 2)
