@@ -53,15 +53,24 @@ def judge_green_regions(world: World) -> None:
 
 
 def judge_one_name(world: World, workload: Workload) -> None:
-    """With the name at the primary, an administrator who has kept the first settings changes a secret and a user."""
+    """With the name at the primary, an administrator who has kept the first settings changes a secret and a user.
+
+    If the accounts' home was in the other region before the guarded command, the user is changed there.
+    """
     site = world.primary
     errors = [workload.last_error] if workload.tag(Step("tag", LOGIN), ADMINISTRATOR) else []
+    home = world.others(site)[0] if world.is_home_elsewhere and not is_home(site) else site
     try:
-        site.node.client("iam", ADMINISTRATOR).tag_user(UserName="guest", Tags=[{"Key": "note", "Value": site.name}])
+        home.node.client("iam", ADMINISTRATOR).tag_user(UserName="guest", Tags=[{"Key": "note", "Value": site.name}])
     except (BotoCoreError, ClientError) as error:
         errors.append(str(error))
     world.report(Violation(Check.NAME_DOES_NOT_SERVE, site.name, f"{site} answers: {error}") for error in errors)
     world.await_deliveries(site)
+
+
+def is_home(site: Site) -> bool:
+    """Also true if the region shares no accounts."""
+    return site.operate("region", "accounts", "show").json.get("home") in (None, site.region)
 
 
 def report_false_all_clears(world: World) -> None:

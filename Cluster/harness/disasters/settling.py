@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 
 from .advice import Operator
-from .all_clears import judge_green_regions, judge_one_name, read_error
+from .all_clears import is_home, judge_green_regions, judge_one_name, read_error
 from .faults import Faults
 from .ledger.health import check_green_regions, check_revert_resumed, lasting_finding
 from .ledger.records import LOGIN, Check, Violation
@@ -39,6 +39,7 @@ def settle(world: World, workload: Workload, faults: Faults, operator: Operator)
     if world.has_run_guarded_command:
         judge_one_name(world, workload)
     world.has_run_guarded_command = False
+    world.is_home_elsewhere = not is_home(world.primary)
     world.shared.refusing_regions.clear()
     for site in world.production:
         if site.origin and site.lost_by_revert:

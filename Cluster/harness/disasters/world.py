@@ -69,6 +69,8 @@ class World:
         self.has_unfinished_switch_over = False
         # Whether a command that could stop the application has run since the regions settled.
         self.has_run_guarded_command = False
+        # Whether the accounts' home was not the primary at the last `settle`, as after a restore to before a takeover.
+        self.is_home_elsewhere = False
         # Whether a region has removed the other, until they are paired again.
         self.is_unpaired = False
         # The regions that have removed a node. The others refuse a restore from before that, until overruled.
