@@ -236,6 +236,12 @@ def test_replica_outside_the_selection_may_get_a_delivery_during_an_undo(history
     assert checks(check_undo(history, undo)) == expected
 
 
+def test_replica_outside_the_selection_must_not_go_back_during_an_undo(history):
+    history.record("b", {SECRET: "v2"}, 2)
+    undo = Undo("a", MOMENT, {SECRET: "v2"}, {SECRET: "v1"}, author="script", replicas=frozenset({SECRET.item}))
+    assert checks(check_undo(history, undo)) == [Check.UNDO_WRONG]
+
+
 def test_undo_recreates_a_secret_with_its_last_policy(history):
     deleted = {SECRET: None, POLICY: None}
     history.record("a", {POLICY: DENIED}, 2)

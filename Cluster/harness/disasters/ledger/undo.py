@@ -62,12 +62,11 @@ def _right_values(history: History, undo: Undo, fact: Fact) -> set[str | None]:
     before = undo.before[fact]
     changes = history.since(undo.moment.time, fact)
     authors = {change.author for change in changes}
-    # A delivery may change a replica during the undo, whether or not it is selected.
-    if fact.item in undo.replicas:
-        return {before, *(change.value for change in history.changes[fact])}
     if not fact.item.lstrip("/").startswith(undo.prefix) or (undo.author and undo.author not in authors):
-        return {before}
-    if fact not in undo.moment.states[undo.cluster]:
+        # Another region's later write may reach a replica during the undo.
+        delivered = {change.value for change in changes if change.cluster != undo.cluster}
+        return {before, *delivered} if fact.item in undo.replicas else {before}
+    if fact.item in undo.replicas or fact not in undo.moment.states[undo.cluster]:
         return {change.value for change in history.changes[fact]}
     # A replica may have lagged at the moment, so its value and the primary's are both right.
     states = [undo.moment.states.get(cluster, {}) for cluster in (undo.cluster, undo.moment.primary)]
