@@ -1,4 +1,4 @@
-"""Helpers for earlier releases: their executables, and the samples in `releases/`, which `support.samples` makes."""
+"""Helpers for earlier releases: the last one's executable, and the samples in `releases/` (see `support.samples`)."""
 
 from __future__ import annotations
 
@@ -13,25 +13,20 @@ from support.programs import skip
 
 FIXTURES = Path(__file__).parents[1] / "releases"
 # The feature level and version of this build.
-LEVEL = 12
-VERSION = "0.13.0"
-# The feature level of `./Cluster/previous --last`.
-RELEASED_LEVEL = 11
+LEVEL = 13
+VERSION = "0.14.0"
+# The feature level of the last release, which ./Cluster/previous provides.
+RELEASED_LEVEL = 12
 # The number of log entries that the state hash covers: two of the intervals at which nodes compare their states.
 ENTRIES = 128
 
 
-def previous_executable(*options: str) -> str:
-    """The executable of the first release, or of the one that an option of ./Cluster/previous names. Skips the test if
-    it is missing.
-    """
-    found = subprocess.run([REPOSITORY / "Cluster" / "previous", *options], capture_output=True, text=True)
+def previous_executable() -> str:
+    """The executable of the last release. Skips the test if it is missing."""
+    found = subprocess.run([REPOSITORY / "Cluster" / "previous"], capture_output=True, text=True)
     if found.returncode != 0:
         assert "there is no executable" in found.stderr, found.stderr
-        skip(
-            "an earlier release is missing: in a full clone, "
-            f"{' '.join(['./Cluster/previous', *options])} --build builds it"
-        )
+        skip("the last release is missing: in a full clone, ./Cluster/previous --build builds it")
     return found.stdout.strip()
 
 
