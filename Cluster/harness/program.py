@@ -101,7 +101,7 @@ class Program:
 
     def init(self, data: Path, region: str, peer: str, names: Sequence[str]) -> dict[str, Any]:
         """Makes a cluster with one node."""
-        more = [word for name in names for word in ("--tls-name", name)]
+        more = [word for name in names for word in ("--tls-names", name)]
         try:
             made = self._run(
                 "operator", "init", "--data-dir", str(data), "--region", region, "--account", ACCOUNT, "--peer-listen", peer, *more, "--format", "json",

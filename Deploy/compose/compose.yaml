@@ -12,6 +12,7 @@ x-node: &node
   # Before it stops, a node lets another one lead and finishes its requests.
   stop_grace_period: 60s
   healthcheck:
+    # Unlike `cluster status`, this succeeds while another node is down.
     test: [CMD, conclave, cluster, members]
     interval: 5s
     # A node verifies its whole state file before it answers.

@@ -143,7 +143,7 @@ def init(given: dict[str, list[str]]) -> None:
     node = data.parents[1] if data.parent.name == "disk" else data.parent
     folder = node.parent / "shared"
     folder.mkdir()
-    names = ",".join(f"IP:{name}" for name in ["127.0.0.1", *given.get("tls-name", [])])
+    names = ",".join(f"IP:{name}" for name in ["127.0.0.1", *given.get("tls-names", [])])
     subprocess.run(
         ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2", "-subj", "/CN=fake",
          "-addext", f"subjectAltName={names}", "-keyout", str(folder / "key.pem"), "-out", str(folder / "ca.pem")], check=True, capture_output=True)

@@ -89,7 +89,7 @@ def test_shipping_is_switched_on_only_after_the_chart_switched_it_off() -> None:
     assert backup_steps(existingClaim="a") == (schedule, True, [["--continuous"]])
     assert backup_steps(existingClaim="a", continuous=None) == backup_steps(existingClaim="a"), "as with --reuse-values"
     assert backup_steps(existingClaim="a", continuous=False) == ([*schedule, "--no-continuous"], False, [])
-    assert backup_steps(continuous=False) == (["--off"], True, [])
+    assert backup_steps(continuous=False) == (["--disable"], True, [])
 
 
 def test_each_feature_opens_its_egress() -> None:

@@ -24,7 +24,8 @@ Sources/Capabilities/Kubernetes/ChartPlan.swift reads it. Takes the context and 
 {{- define "conclave.steps" -}}
 - name: pods
   commands:
-    - - provider
+    - - operator
+      - provider
       - allow
       - "{issuer}"
       - --keys-url=https://kubernetes.default.svc/openid/v1/jwks
@@ -60,11 +61,11 @@ Sources/Capabilities/Kubernetes/ChartPlan.swift reads it. Takes the context and 
   commands: [[operator, snapshot, schedule, --every={{ .every }}, --keep={{ int .keep }}{{ if $isSnapshotsOnly }}, --no-continuous{{ end }}]]
 {{- else }}
   reverts: true
-  commands: [[operator, snapshot, schedule, --off]]
+  commands: [[operator, snapshot, schedule, --disable]]
 {{- end }}
 {{- /*
-A cluster refuses --continuous until its upgrade from 0.9.0 has finished. So this step records that the chart has switched shipping off,
-and only then switches it on again.
+This step records that the chart has switched shipping off, and only then switches it on again. So an operator's own
+--no-continuous persists.
 */}}
 - name: backups-continuous
   reverts: {{ not (and $hasStore $isSnapshotsOnly) }}

@@ -180,7 +180,7 @@ extension NodeSetup {
         {
             throw CommandFailure(
                 "the token is used up, revoked or expired; \(SetupToken.advice(for: .node))\n"
-                    + "If you have neither used nor revoked it, look for an unknown node in 'sudo conclave cluster members'."
+                    + "If you have neither used nor revoked it, look for an unknown node in 'sudo conclave cluster status'."
             )
         }
     }
