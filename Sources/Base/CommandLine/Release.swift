@@ -1,6 +1,6 @@
 /// The version of this program.
 package enum Release {
-    package static let version = "0.13.0"
+    package static let version = "0.14.0"
 
     /// The warning of a build that must not ship; nil in the optimized build. Scripts search it for "quick build".
     package static var quickBuildNotice: String? {

@@ -2,14 +2,14 @@ package import AuditRecords
 package import Crypto
 package import LMDB
 
-/// A family of commands. No requirement has a default, so the compiler makes every family implement each one. Implement
-/// them with a `switch` without `default`, so that every new case must be handled too.
+/// A family of commands. Only ``level`` has a default, so the compiler makes every family implement all other
+/// requirements. Implement them with a `switch` without `default`, so that every new case must be handled too.
 ///
 /// The proposer has validated the form of every member. ``apply(in:_:)`` either decides from the state itself, or
 /// checks that the state is still the one that the proposer's decision was based on, as ``ChangeIdentities`` does.
 package protocol StateCommand: TaggedValue {
     /// The lowest feature level at which the command may be proposed; a program that knows only lower levels would stop
-    /// at it. A new command needs a new level.
+    /// at it. A new command must declare the newest level.
     var level: FeatureLevel { get }
 
     /// Describes how the command affects readers and cached permissions.
@@ -43,6 +43,10 @@ package protocol StateCommand: TaggedValue {
     /// Adds the command's result to the audit record of its call. `apply` stores these fields in the state too, so
     /// changing them requires a new ``FeatureLevel``.
     func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields)
+}
+
+extension StateCommand {
+    package var level: FeatureLevel { .oldestServed }
 }
 
 /// The operation of a mutation: a ``StateCommand`` of any family. Each family adds static factory functions.

@@ -8,7 +8,7 @@
 /// - **Rules.** A mutation carries the level at which it was proposed, and `apply` always follows that level's rules,
 ///   so nodes of different releases, and a node that replays old entries, reach the same state. Never change a rule of
 ///   ``StateStore/apply(_:at:term:in:)``, the encoding of a row, or anything else that the state's hash covers.
-///   Instead, add the new behaviour from a new level on: `if mutation.level >= .v0_2 { ... } else { ... }`.
+///   Instead, add the new behaviour from a new level on: `if mutation.level >= .v0_14 { ... } else { ... }`.
 /// - **Commands.** ``Command/level`` is the lowest level at which a command may be proposed.
 /// - **Layout.** The state and its snapshots record their ``format``, which rises with the level. A ``Migration``
 ///   converts existing rows.
@@ -24,7 +24,7 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     /// The release that introduced each level, indexed by raw value.
     private static let releases = [
         "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0",
-        "0.13.0",
+        "0.13.0", "0.14.0",
     ]
 
     /// The level of the first release.
@@ -55,13 +55,16 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     package static let v0_11 = Self(rawValue: 10)
     /// The rotation of a built-in database function continues when its secret is edited.
     package static let v0_12 = Self(rawValue: 11)
-    /// Has the formats and rules of ``v0_12``.
-    ///
-    /// This level is not released, so its formats may change. All earlier levels are frozen.
+    /// A recovery and the members that return after it are recorded in the state, and a login rotates in place.
     package static let v0_13 = Self(rawValue: 12)
+    /// This level is not released, so its formats may change. All earlier levels are frozen.
+    package static let v0_14 = Self(rawValue: 13)
 
     /// The highest level that this program supports.
-    package static let newest = v0_13
+    package static let newest = v0_14
+    /// The lowest level at which a node serves. Below it, a node only takes part in Raft and applies its log, until the
+    /// leader has raised the level. Only `apply`, codecs and readers of stored data therefore know lower levels.
+    package static let oldestServed = v0_13
 
     // MARK: Releases
 
