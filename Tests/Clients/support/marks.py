@@ -13,12 +13,8 @@ import pytest
 IS_LONG = bool(os.environ.get("CONCLAVE_LONG"))
 LONG = pytest.mark.long
 SLICES = 12
-# Costly files that would make the slice of their name the longest, and the slice that has them instead, by the
-# number of slices.
-MOVED_FILES = {
-    SLICES: {"test_resume.py": 3},
-    8: {"test_admission.py": 6, "test_largest_inputs.py": 5, "test_switch_over.py": 6},
-}
+# Costly files that would make the slice of their name the longest, and the slice that has them instead.
+MOVED_FILES = {"test_resume.py": 3}
 # Files whose slow tests would be too much for one slice. They use `dealt_cases`, and every slice collects them.
 DEALT_FILES = {"test_unconfirmed_commands.py"}
 LISTS_OPEN_FILES = pytest.mark.skipif(os.geteuid() != 0, reason="only root may list the open files of a node")
@@ -26,7 +22,7 @@ LISTS_OPEN_FILES = pytest.mark.skipif(os.geteuid() != 0, reason="only root may l
 
 def shard_of_name(name, count):
     """Returns the shard or slice of a file. It depends on the name alone, so a new file moves no other one."""
-    return MOVED_FILES.get(count, {}).get(name) or zlib.crc32(name.encode()) % count + 1
+    return (count == SLICES and MOVED_FILES.get(name)) or zlib.crc32(name.encode()) % count + 1
 
 
 def sample(cases, traits):

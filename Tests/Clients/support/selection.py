@@ -47,7 +47,6 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--shard", type=shard, default=(1, 1), metavar="K/N", help="only the K-th of N shards of the files"
     )
     parser.addoption("--slice", type=shard, metavar="K/N", help="add the slow tests of the K-th of N shards")
-    parser.addoption("--all", action="store_true", help="add the tests that are marked `old_fault`")
     parser.addoption("--after-default", action="store_true", help="omit the default run's tests, except in the slice")
     parser.addoption("--list", action="store_true", help="run nothing; print each test and the run that has it")
     parser.addoption("--promises", action="store_true", help="only the tests in the table of promises")
@@ -70,7 +69,6 @@ def pytest_configure(config: pytest.Config) -> None:
         "markers", "about(*names): the capabilities or programs that a file tests; ./Tests/run NAME runs it"
     )
     config.addinivalue_line("markers", "long: only its slice, ./Tests/run NAME, --long and --all run it")
-    config.addinivalue_line("markers", "old_fault: shows only an earlier release's fault; ./Tests/run --all runs it")
     config.addinivalue_line(
         "markers", "real: needs programs from conda-forge, or minutes beside a real one; ./Tests/run --real runs it"
     )
@@ -132,7 +130,6 @@ def is_selected(test: pytest.Item) -> bool:
     return (
         (is_promised(test) or not has_chosen_list(test.config))
         and (may_be_long or not test.get_closest_marker("long"))
-        and (options.all or is_named or not test.get_closest_marker("old_fault"))
         and not is_repeated
         and bool(test.get_closest_marker("real")) == options.real
         and (not options.about or not subjects(test).isdisjoint(options.about))
@@ -145,8 +142,6 @@ def shortest_run(test: pytest.Item) -> str:
     is_long = test.get_closest_marker("long")
     if part := "--real" if test.get_closest_marker("real") else test.config.getini("part"):
         return f"{part} --long" if is_long else part
-    if test.get_closest_marker("old_fault"):
-        return "--all"
     if is_long:
         return f"--slice {shard_of_test(test, SLICES)}/{SLICES}"
     return "default" if is_promised(test) else "--full"

@@ -95,7 +95,7 @@ def test_region_simulation_fails_unless_its_seeds_ran(checkout: Path) -> None:
         ("# A comment.\n1\n", [], f"1/{SLICES}"),
         (f"{SLICES}\r\n", [], f"{SLICES}/{SLICES}"),
         ("1", [f"9/{SLICES}"], f"9/{SLICES}"),
-        ("1", ["8"], "8/8"),
+        ("1", ["8"], f"8/{SLICES}"),
     ],
 )
 def test_slice_comes_from_its_file_or_the_option_and_can_be_repeated(
@@ -107,7 +107,7 @@ def test_slice_comes_from_its_file_or_the_option_and_can_be_repeated(
 
 
 @pytest.mark.parametrize(
-    "options", ["--slice 0", "--slice=9", "--slice 13/12", "--slice 1 --slice 2", "--slice 1 --long", "--slice"]
+    "options", ["--slice 0", "--slice=13", "--slice 1/8", "--slice 1 --slice 2", "--slice 1 --long", "--slice"]
 )
 def test_invalid_slice_is_refused(checkout: Path, options: str) -> None:
     (checkout / "Tests/slice").write_text(f"{SLICES + 1}\n")
@@ -132,12 +132,6 @@ def test_ci_counts_both_runs(checkout: Path, failures: int) -> None:
     # Seven calls of pytest, seven Swift tests, three simulations and lint.
     assert done.stdout.endswith(f"\n{7 * (500 - failures) + 11} passed, {7 * failures} failed\n")
     assert done.returncode == bool(failures)
-
-
-@LONG
-@pytest.mark.parametrize("options", ["--changed", "--changed main", "--changed=main", "--full --after-default"])
-def test_older_spellings_make_the_full_run(checkout: Path, options: str) -> None:
-    assert sorted(calls(checkout, "Tests/run", *options.split())) == sorted(calls(checkout, "Tests/run", "--full"))
 
 
 @LONG
@@ -168,9 +162,7 @@ def test_a_run_builds_and_tests_one_executable(
 
 @pytest.mark.parametrize("status", [0, 1])
 def test_ci_builds_the_last_release_in_a_plain_clone(checkout: Path, status: int) -> None:
-    script(
-        checkout / "Cluster/previous", f'[ "$*$CONCLAVE_RELEASES" = "--last --build" ] && touch built && exit {status}'
-    )
+    script(checkout / "Cluster/previous", f'[ "$*$CONCLAVE_RELEASES" = "--build" ] && touch built && exit {status}')
     script(checkout / "Tests/run", "echo 1 passed, 0 failed")
     done = run(checkout / ".ci/run")
     assert done.stdout.endswith(f"\n{1 - status} passed, {status} failed\n") and done.returncode == status

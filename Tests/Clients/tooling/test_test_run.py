@@ -75,14 +75,6 @@ def test_each_slow_test_runs_in_exactly_the_slice_that_the_list_names(suite: Pat
         assert in_ci == quick | collected(f"--slice={part}", f"--shard={part}")
         expected += [f"--slice {part}\tSuite/{test}" for test in in_ci - quick]
     assert sorted(collected("--list")) == sorted(expected) and len(expected) == 21 * 4
-    assert len(set().union(*(collected(f"--slice={number}/8") for number in range(1, 9)))) == 21 * 4
-
-
-@LONG
-def test_fault_of_an_old_release_is_shown_only_by_all(suite: Path) -> None:
-    (suite / "test_a.py").write_text(SUITE.replace('about("kms")', "old_fault"))
-    assert run(suite, "--slice=1/1") == run(suite, CONCLAVE_LONG="1") == (1, 0, 2)
-    assert run(suite, "--all", CONCLAVE_LONG="1") == (2, 0, 2)
 
 
 @LONG
