@@ -113,11 +113,11 @@ def test_more_names_in_the_certificate(tmp_path):
     node = Node(tmp_path / "node")
     done = conclave(
         "operator", "init", "--data-dir", str(node.data), "--region", node.region, "--account", ACCOUNT, "--access-key-id", node.access_key_id,
-        "--tls-name", "secrets.example", "--tls-names", "10.1.2.3,b.example", CONCLAVE_SECRET_ACCESS_KEY=node.secret_access_key,
+        "--tls-names", "secrets.example", "--tls-names", "10.1.2.3,b.example", CONCLAVE_SECRET_ACCESS_KEY=node.secret_access_key,
     )
     assert done.returncode == 0, done.stderr
     try:
-        node.options += ["--tls-name", "c.example", "--tls-names", "d.example,e.example"]
+        node.options += ["--tls-names", "c.example", "--tls-names", "d.example,e.example"]
         node.start()
         with node.connect() as connection:
             names = {value for _, value in connection.socket.getpeercert()["subjectAltName"]}

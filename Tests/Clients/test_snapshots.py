@@ -281,7 +281,7 @@ def test_a_refused_restore_leaves_no_trace(snapshot, tmp_path):
     volume.mkdir(mode=0o755)
     cut = tmp_path / "cut"
     cut.write_bytes(file.read_bytes()[:-1])
-    for source, options in [(cut, []), (file, ["--listen", "nowhere"]), (file, ["--peer-listen", "0.0.0.0:1"]), (file, ["--tls-name", "a b"])]:
+    for source, options in [(cut, []), (file, ["--listen", "nowhere"]), (file, ["--peer-listen", "0.0.0.0:1"]), (file, ["--tls-names", "a b"])]:
         refusal(restore(source, volume, seal_key, *options))
         assert list(volume.iterdir()) == [] and stat.S_IMODE(volume.stat().st_mode) == 0o755
     assert restore(file, volume, seal_key).returncode == 0

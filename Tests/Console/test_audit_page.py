@@ -259,7 +259,7 @@ def test_folder_reader_sees_the_missing_permissions(console, sm, reader, name):
 
 @LONG
 def test_the_page_says_when_the_trail_is_off(window, fresh_node):
-    assert conclave("audit", "off", "--data-dir", fresh_node.data).returncode == 0
+    assert conclave("audit", "disable", "--data-dir", fresh_node.data).returncode == 0
     window(fresh_node).load("audit").sign_in().assert_text("The audit trail is off", "conclave audit enable")
 
 

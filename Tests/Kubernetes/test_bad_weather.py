@@ -177,7 +177,7 @@ class TestAdoption:
         )
         # The manual's steps create the namespace themselves.
         release.delete_namespace()
-        release.trust(Installation(release.kubernetes, manifests, runs_last_release=True).key)
+        release.trust(Installation(release.kubernetes, manifests).key)
         release.stored["my/first"] = "something to hide"
         nodes = release.wait_for_nodes(3)
         before = identity(release)

@@ -107,7 +107,7 @@ def has_step(release: Release, name: str) -> bool:
 
 
 def is_sign_in_enabled(release: Release) -> bool:
-    return SIGN_IN["issuer"] in json.dumps(release.run_json("provider list"))
+    return SIGN_IN["issuer"] in json.dumps(release.run_json("operator provider list"))
 
 
 class TestValues:

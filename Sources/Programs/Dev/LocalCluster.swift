@@ -157,7 +157,6 @@ struct LocalCluster {
             variables: LocalNode.variables(exitsWithParent: exitsWithParent))
         // Keep a copy of the CA certificate, since the first node may be removed later.
         try TextFile.write(try TextFile.read(nodes[0].directory.caFile), to: caFile)
-        try TextFile.write("", to: auditSwitchMarker)
         try environment.create(newCluster.key)
         reportProgress("made keys, certificates and the first access key")
         return newCluster
@@ -260,26 +259,8 @@ struct LocalCluster {
         }
     }
 
-    /// A marker file for clusters whose auditing follows the cluster's audit switch, so that their nodes need no
-    /// `audit` setting.
-    private var auditSwitchMarker: String { folder + "/follows-audit-switch" }
-
     private mutating func launch(_ index: Int, _ joinInfo: LocalNode.JoinInfo? = nil) throws {
-        let settings = try keepsLegacyAudit() ? ["--audit", "true"] : []
-        try nodes[index].start(joinInfo, exitsWithParent: exitsWithParent, settings: settings)
-    }
-
-    /// Whether the cluster enabled auditing through the environment variable, before the audit switch existed, and is
-    /// not configured otherwise: a shell without the variable must not restart a node that serves unaudited. Marks a
-    /// cluster without a trail as one that uses the switch.
-    private func keepsLegacyAudit() throws -> Bool {
-        let hasTrail = nodes.contains { access($0.directory.auditDirectory, F_OK) == 0 }
-        let auditSettings = ["audit"] + (exitsWithParent ? [] : ["config"])
-        let isAuditUnset = auditSettings.allSatisfy {
-            EnvironmentVariables.text(EnvironmentVariables.name(of: $0)) == nil
-        }
-        if isAuditUnset, !hasTrail { try TextFile.write("", to: auditSwitchMarker) }
-        return isAuditUnset && access(auditSwitchMarker, F_OK) != 0
+        try nodes[index].start(joinInfo, exitsWithParent: exitsWithParent)
     }
 
     // MARK: Waiting

@@ -121,11 +121,9 @@ struct LocalNode: Sendable {
 
     /// Starts the node's process.
     ///
-    /// - Parameters:
-    ///   - exitsWithParent: Whether the node exits when this process does.
-    ///   - settings: Further options of `conclave serve`.
-    mutating func start(_ joinInfo: JoinInfo? = nil, exitsWithParent: Bool, settings: [String]) throws {
-        var arguments = ["serve", "--data-dir", directory.path] + settings
+    /// - Parameter exitsWithParent: Whether the node exits when this process does.
+    mutating func start(_ joinInfo: JoinInfo? = nil, exitsWithParent: Bool) throws {
+        var arguments = ["serve", "--data-dir", directory.path]
         for listener in Listener.allCases { arguments += ["--" + listener.rawValue, try address(listener)] }
         if exitsWithParent { arguments.append("--follow-clock-jumps") }
         if let joinInfo { arguments += ["--join", joinInfo.peers] }

@@ -8,14 +8,12 @@ internal import Launcher
 
 /// The `main` of both `conclave` and `conclave-client`: hardens the process, runs a command, and prints its error.
 package enum EntryPoint {
-    /// - Parameter rewrite: Changes the command line before it is parsed.
     /// - Parameter check: Throws if the parsed command cannot run on this system.
     /// - Parameter prepare: Runs just before the parsed command.
     /// - Parameter advise: Given the message of a failed command, returns a line to print after it.
     /// - Parameter explainParseError: Given the parser's message, returns a better one, or nil to keep it.
     package static func run<Root: AsyncParsableCommand & Sendable>(
-        _ root: Root.Type, rewriting rewrite: ([String]) -> [String] = { $0 },
-        checking check: @Sendable (any ParsableCommand.Type) throws -> Void = { _ in },
+        _ root: Root.Type, checking check: @Sendable (any ParsableCommand.Type) throws -> Void = { _ in },
         preparing prepare: (any ParsableCommand) throws -> Void = { _ in },
         advising advise: (String) -> String? = { _ in nil },
         explainParseError: @Sendable (String) -> String? = { _ in nil }
@@ -24,7 +22,7 @@ package enum EntryPoint {
         // Harden the process before any key is read or any file is opened.
         ProcessHardening.apply(keepsHardCoreLimit: startsProgram)
         signal(SIGPIPE, SIG_IGN)
-        var arguments = rewrite(Array(Swift.CommandLine.arguments.dropFirst()))
+        var arguments = Array(Swift.CommandLine.arguments.dropFirst())
         do {
             arguments = try ProgramArguments.separated(in: arguments)
             try TokenArguments.check(arguments)

@@ -31,7 +31,7 @@ struct Conclave: AsyncParsableCommand, Sendable {
                 ImportCommands.self, LoginCommand.self, LogoutCommand.self, WhoamiCommand.self, OperatorGroup.self,
                 SecretGroup.self,
                 RenderCommand.self, RunCommand.self, CompletionCommand<Self>.self, DumpReferenceCommand.self,
-                SetupCommand.self, WithCommand.self,
+                SetupCommand.self, WithCommand.self, TopLevelCheckCommand.self,
             ] + capabilities.flatMap { $0.commands }
         ))
 
@@ -39,7 +39,7 @@ struct Conclave: AsyncParsableCommand, Sendable {
         // Threads still use OpenSSL while the process exits, and would crash on the locks that its cleanup frees.
         OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil)
         await EntryPoint.run(
-            Self.self, rewriting: OlderSpellings.replaced, checking: SystemLibraries.check,
+            Self.self, checking: SystemLibraries.check,
             preparing: { try ($0 as? any NodeFilesCommand)?.switchToServiceUser() },
             advising: { message in
                 guard message.contains("no cluster to ask"), (try? DataDirectory(flag: nil))?.isPackaged == true,

@@ -8,7 +8,7 @@ enum HelpGroups {
         "Application": ["dev", "render", "agent"],
         "Access and audit": ["access", "apply", "sign-in", "audit"],
         "Rotation": ["rotation", "function"],
-        "Server": ["setup", "status", "notify", "serve", "cluster", "region", "operator", "kubernetes"],
+        "Server": ["setup", "status", "notify", "serve", "cluster", "region", "operator", "kubernetes", "check"],
         "Help": ["connection", "completion", "dump-reference"],
     ]
 

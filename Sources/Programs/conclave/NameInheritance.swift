@@ -38,8 +38,7 @@ final class NameInheritance: Sendable {
             view = try await node.member.refreshView()
         }
         guard try !inherit(from: view) else { return }
-        node.logger.notice(
-            "the other nodes have not reported their public names; if they run a release before 0.13.0, set tls-names")
+        node.logger.notice("the other nodes have not reported their public names; if they stay away, set tls-names")
     }
 
     /// - Returns: Whether this call has ended the job, so that the certificate must be issued again.

@@ -9,7 +9,7 @@ enum SystemLibraries {
     private static let nodeCommands = [
         "serve", "dev", "cluster recover", "kubernetes prepare", "operator init", "operator check", "operator undo",
         "operator snapshot save", "operator snapshot inspect", "operator snapshot restore",
-        "operator snapshot restore-secret",
+        "operator snapshot restore-secret", "check",
     ]
 
     static func check(for command: any ParsableCommand.Type) throws {

@@ -328,7 +328,7 @@ def test_both_regions_record_a_replication(tmp_path, name, value):
 
 
 def test_lookup_events_shows_each_account_only_its_own_events(node, sm, secret, name):
-    [account] = admin_json(node, "account", "create")
+    [account] = admin_json(node, "operator", "account", "create")
     other = functools.partial(
         client_with_credentials,
         node,
@@ -396,6 +396,6 @@ def test_tail_prints_existing_and_new_records(node, sm, secret, name, tmp_path):
 def test_invalid_options_get_a_clear_error(node):
     for option in ("--since", "--outcome", "--limit", "--request-id"):
         assert "'soon'" in refusal(run_admin(node, "audit", "search", option, "soon"))
-    assert "'soon'" in refusal(conclave("check", "--data-dir", node.data, "--audit-keep-days", "soon"))
+    assert "'soon'" in refusal(conclave("operator", "check", "--data-dir", node.data, "--audit-keep-days", "soon"))
     # The node follows the cluster-wide audit switch, so this option does not require `audit: true`.
-    assert conclave("check", "--data-dir", node.data, "--audit-keep-days", 7).returncode == 0
+    assert conclave("operator", "check", "--data-dir", node.data, "--audit-keep-days", 7).returncode == 0

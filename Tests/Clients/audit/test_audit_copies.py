@@ -120,7 +120,7 @@ def test_damage_without_an_intact_copy_remains_until_accepted(cluster):
     status, [outcome] = repair(source)
     assert (status, outcome["state"]) == (1, "damaged") and "no node that answers has a good copy" in outcome["reason"]
     assert not list((source.data / "audit").glob("*.damaged"))
-    assert repair(source, "--accept-loss")[0] == 0
+    assert repair(source, "--accept-data-loss")[0] == 0
     assert verification_results(source)[1]["accepted"] == [outcome["first_record"]] and records(
         source, "--action", "AuditLossAccepted"
     )

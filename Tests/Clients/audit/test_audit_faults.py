@@ -245,7 +245,7 @@ def test_leader_that_cannot_audit_steps_down_and_its_loss_is_reported(tmp_path):
         status = conclave("cluster", "status", "--data-dir", leader.data)
         assert status.returncode == 1 and f"Node {number} cannot write its audit trail" in status.stdout
         # This event reaches no trail, and its node never returns.
-        wait_for(lambda: run_admin(leader, "account", "create").returncode == 0, 60, "an account")
+        wait_for(lambda: run_admin(leader, "operator", "account", "create").returncode == 0, 60, "an account")
         wait_until_anchored(leader)
         count = metrics(leader)["conclave_audit_records_total"]
         wait_for(lambda: metrics(leader)["conclave_audit_uncopied_records"] == 0, 60, "a copy")

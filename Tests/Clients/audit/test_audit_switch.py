@@ -34,7 +34,7 @@ def cluster(tmp_path_factory):
 
 def switch(node, position):
     """Switches auditing "on" or "off". Returns (state, is recording) by node number."""
-    [report] = admin_json(node, "audit", position)
+    [report] = admin_json(node, "audit", {"on": "enable", "off": "disable"}[position])
     assert report["on"] == (position == "on")
     return {member["node"]: (member["state"], member.get("recording")) for member in report["nodes"]}
 
@@ -187,7 +187,7 @@ def test_node_setting_overrides_the_switch_and_is_reported(cluster):
         cluster.wait_until_healthy()
     finding = wait_for_finding(first, "audit-off-on-node", "node 3", seen_by=[third])
     assert "CONCLAVE_AUDIT" in finding["advice"]
-    done = conclave("audit", "off", "--data-dir", third.data)
+    done = conclave("audit", "disable", "--data-dir", third.data)
     assert (
         done.returncode == 0
         and "Node 2 keeps recording: its own setting 'audit: true' wins" in done.stdout

@@ -265,14 +265,14 @@ def test_flags_override_variables_and_data_dir_overrides_endpoint(deployment, tm
 @pytest.mark.parametrize(
     "command",
     [
-        "audit off",
+        "audit disable",
         "audit repair",
         "cluster remove --node 3",
         "cluster account unset",
         "operator rotate-keys",
         "operator snapshot save file",
         "operator seal list",
-        "account create",
+        "operator account create",
     ],
 )
 def test_local_only_commands_reject_an_endpoint(deployment, command):

@@ -251,4 +251,4 @@ def test_check_rejects_invalid_s3_settings(s3_proxy: S3Proxy, tmp_path: Path) ->
             for path in ("/a/../b", "/s3?a=b", "/a b", "/a%2Fb")
         ),
     ]:
-        assert reason in refusal(conclave("check", "--data-dir", tmp_path, *options)), options
+        assert reason in refusal(conclave("operator", "check", "--data-dir", tmp_path, *options)), options

@@ -48,7 +48,7 @@ def test_printed_commands_create_and_read_a_first_secret(dev: Callable[..., Dev]
     )
     # Conclave's own commands find the node, too.
     root = re.search(r"AWS_ACCESS_KEY_ID=(.*)", running.environment_file.read_text())
-    assert root and root.group(1) in running.shell(running.lines[0], f"{shlex.quote(str(executable()))} account list")
+    assert root and root.group(1) in running.shell(running.lines[0], f"{shlex.quote(str(executable()))} operator account list")
 
     node = running.pid()
     assert running.end() == 0
@@ -124,12 +124,9 @@ def test_audit_trail_stays_on_until_it_is_turned_off(dev: Callable[..., Dev], tm
 
     assert audit_states() == ["on"]
     assert audit_states(CONCLAVE_AUDIT="false") == ["off"]
-    assert audit_states("--nodes", 2, then="off") == ["on", "on"]
+    assert audit_states("--nodes", 2, then="disable") == ["on", "on"]
     assert audit_states() == ["off", "off"]
     assert audit_states(CONCLAVE_AUDIT="true") == ["on", "on"]
-    # Simulate a cluster from release 0.8.0 whose trail was enabled by CONCLAVE_AUDIT.
-    next(directory.glob("*/follows-audit-switch")).unlink()
-    assert audit_states() == ["on", "on"]
 
 
 def test_unwritable_audit_trail_is_reported_and_nodes_still_run(dev: Callable[..., Dev], tmp_path: Path) -> None:

@@ -90,9 +90,11 @@ def test_a_task_leads_to_its_commands(typed: str, status: int, meant: str) -> No
     assert done.returncode == status and f"\n  conclave {meant}\n" in done.stderr, done.stderr
 
 
-def test_a_duplicate_command_is_hidden_but_exists() -> None:
-    assert "\n  members " not in conclave("cluster", "--help").stdout
-    assert "USAGE: conclave cluster members" in conclave("cluster", "members", "--help").stdout
+@pytest.mark.parametrize("command", ["cluster members", "check"])
+def test_a_duplicate_command_is_hidden_but_exists(command: str) -> None:
+    *group, name = command.split()
+    assert f"\n  {name} " not in conclave(*group, "--help").stdout
+    assert f"USAGE: conclave {command}" in conclave(*group, name, "--help").stdout
 
 
 def listed_options(*words: str) -> set[str]:
@@ -140,8 +142,7 @@ def test_a_usage_error_does_not_list_the_connection_options() -> None:
 
 
 @LONG
-def test_completion_offers_the_connection_options_but_no_older_spelling(connection_options: set[str]) -> None:
+def test_completion_offers_the_connection_options(connection_options: set[str]) -> None:
     script = conclave("completion", "bash").stdout
     offered = set(re.findall(r"--[\w-]+", script.partition("\n_conclave_secret_get() {")[2].partition("\n}")[0]))
     assert connection_options <= offered
-    assert not re.search(r"--(print|accept-loss|tls-name|off)(?![\w-])|_conclave_account", script)

@@ -72,7 +72,7 @@ def test_grant_and_revoke_a_folder(node: Node, folder: str, kind: str) -> None:
     outside = [folder, f"{folder}2/a"]
     create(node, *inside, *outside, KmsKeyId=make_key(node))
     printed = json.loads(holder.run("grant", "--read", pattern, "--dry-run").stdout)
-    assert json.loads(holder.run("grant", "--read", pattern, "--print").stdout) == printed
+    assert json.loads(holder.run("grant", "--read", pattern, "--dry-run").stdout) == printed
     assert not holder.reads(inside[0])
     name = holder.change("grant", "--read", pattern)["policy_name"]
     assert (

@@ -111,8 +111,8 @@ def test_context_option_supplies_request_condition_keys(node, user, secret):
 
 def test_root_is_allowed_unless_its_account_is_disabled(node, secret):
     assert explain(node, f"arn:aws:iam::{ACCOUNT}:root", READ, secret["Name"])["decision"] == "allowed"
-    closed = json.loads(conclave("account", "create", "--data-dir", node.data, "--format", "json").stdout)["account"]
-    assert conclave("account", "disable", closed, "--data-dir", node.data).returncode == 0
+    closed = json.loads(conclave("operator", "account", "create", "--data-dir", node.data, "--format", "json").stdout)["account"]
+    assert conclave("operator", "account", "disable", closed, "--data-dir", node.data).returncode == 0
     answer = explain(node, f"arn:aws:iam::{closed}:root", "secretsmanager:ListSecrets", "*")
     assert (
         answer["decision"] == "account_disabled"
@@ -121,7 +121,7 @@ def test_root_is_allowed_unless_its_account_is_disabled(node, secret):
 
 
 def test_value_under_the_default_key_is_not_shared_across_accounts(node, sm, secret):
-    account = json.loads(conclave("account", "create", "--data-dir", node.data, "--format", "json").stdout)
+    account = json.loads(conclave("operator", "account", "create", "--data-dir", node.data, "--format", "json").stdout)
     other = node.client(aws_access_key_id=account["access_key_id"], aws_secret_access_key=account["secret_access_key"])
     root = f"arn:aws:iam::{account['account']}:root"
     policy = document({"Effect": "Allow", "Action": "*", "Resource": "*", "Principal": {"AWS": root}})

@@ -204,7 +204,7 @@ def test_lockout_policy_fails_validation(sm, secret, name, login, user):
 
 
 def test_resource_policy_grants_cross_account_access(node, sm, value):
-    made = conclave("account", "create", "--data-dir", node.data, "--format", "json")
+    made = conclave("operator", "account", "create", "--data-dir", node.data, "--format", "json")
     assert made.returncode == 0, made.stderr
     account = json.loads(made.stdout)
     other = node.client(aws_access_key_id=account["access_key_id"], aws_secret_access_key=account["secret_access_key"])

@@ -19,7 +19,7 @@ pytestmark = pytest.mark.about("iam")
 
 
 def account_cli(node: Node, *arguments: str) -> Any:
-    done = conclave("account", *arguments, "--data-dir", node.data, "--format", "json")
+    done = conclave("operator", "account", *arguments, "--data-dir", node.data, "--format", "json")
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout)
 
@@ -57,7 +57,7 @@ def test_chosen_account_id_and_name_are_listed(node):
     account = listed["000000000042"]
     assert account["alias"] == "team-42" and account["state"] == "open"
     assert [(one["access_key_id"], one["active"]) for one in account["root_keys"]] == [(key["access_key_id"], True)]
-    table = conclave("account", "list", "--data-dir", node.data).stdout
+    table = conclave("operator", "account", "list", "--data-dir", node.data).stdout
     assert re.search(rf"^000000000042 +team-42 +open +{key['access_key_id']}$", table, re.MULTILINE), table
 
 
@@ -86,12 +86,12 @@ def test_a_lost_root_key_is_replaced(node, name, value):
     account_cli(node, "root-key", lost["account"], "--disable", lost["access_key_id"])
     assert error_code(client(node, lost).list_secrets) == "UnrecognizedClientException"
     assert client(node, key).get_secret_value(SecretId=name)["SecretString"] == value
-    table = conclave("account", "list", "--data-dir", node.data).stdout
+    table = conclave("operator", "account", "list", "--data-dir", node.data).stdout
     assert f"{lost['access_key_id']} (inactive)" in table and f"{key['access_key_id']} (" not in table
 
 
 def test_new_root_key_is_printed_as_text_and_not_logged(node):
-    done = conclave("account", "create", "--data-dir", node.data)
+    done = conclave("operator", "account", "create", "--data-dir", node.data)
     assert done.returncode == 0, done.stderr
     lines = dict(line.split() for line in done.stdout.splitlines()[:3])
     assert client(node, lines).list_secrets()["SecretList"] == []
@@ -155,12 +155,12 @@ def test_every_node_refuses_a_disabled_account_immediately(tmp_path):
     ],
 )
 def test_invalid_arguments_get_actionable_errors(node, arguments, sentence):
-    assert sentence in refusal(conclave("account", *arguments, "--data-dir", node.data))
+    assert sentence in refusal(conclave("operator", "account", *arguments, "--data-dir", node.data))
 
 
 def test_account_names_are_unique(node):
     account = account_cli(node, "create", "--name", "taken")["account"]
-    message = refusal(conclave("account", "create", "--name", "taken", "--data-dir", node.data))
+    message = refusal(conclave("operator", "account", "create", "--name", "taken", "--data-dir", node.data))
     assert f"the account {account} is called 'taken' already" in message
 
 
@@ -214,4 +214,4 @@ def test_cross_account_trust_does_not_pass_to_a_recreated_user(node):
 
 
 def test_command_fails_without_a_running_node(tmp_path):
-    assert "conclave" in refusal(conclave("account", "list", "--data-dir", tmp_path))
+    assert "conclave" in refusal(conclave("operator", "account", "list", "--data-dir", tmp_path))

@@ -120,7 +120,7 @@ def test_missing_key_of_the_only_seal_raises_a_critical_finding(node_with_faults
     assert (
         finding["severity"] == "critical" and "put it back" in finding["text"] and "do not restart" in finding["text"]
     )
-    assert operator(node_with_faults.node, "seal", "test").returncode == 1
+    assert operator(node_with_faults.node, "seal", "check").returncode == 1
     node_with_faults.key.with_suffix(".lost").rename(node_with_faults.key)
     run_advice(finding, node_with_faults.node)
     wait_for_no_finding(node_with_faults.node, "seal-failing")

@@ -28,7 +28,7 @@ def test_refused_init_leaves_no_files(tmp_path):
     for options in (
         ["--listen", "nowhere"],
         ["--peer-listen", "0.0.0.0:8444"],
-        ["--tls-name", "a b"],
+        ["--tls-names", "a b"],
         ["--account", "1"],
     ):
         refusal(init(data, "--seal-key-file", str(seal), *options))
@@ -51,15 +51,17 @@ def test_init_uses_an_existing_seal_key(tmp_path):
     data = tmp_path / "data"
     key = make_key(tmp_path / "credentials" / "seal.key")
     assert init(data, "--seal-key-file", str(key)).returncode == 0 and not (data / "seal.key").exists()
-    assert "cannot open" in refusal(conclave("check", "--data-dir", data))
-    assert conclave("check", "--data-dir", data, CREDENTIALS_DIRECTORY=str(key.parent)).returncode == 0
+    assert "cannot open" in refusal(conclave("operator", "check", "--data-dir", data))
+    # Copies of the systemd unit call the command without "operator".
+    for command in (["operator", "check"], ["check"]):
+        assert conclave(*command, "--data-dir", data, CREDENTIALS_DIRECTORY=str(key.parent)).returncode == 0
 
 
 def test_check_reports_effective_settings_and_startup_errors(own_node, tmp_path):
     file = tmp_path / "conclave.yaml"
     file.write_text(f"data-dir: {own_node.data}\nlisten: 127.0.0.1:1\npeer-listen: 127.0.0.1:2\n")
     variables = {"CONCLAVE_PEER_LISTEN": "127.0.0.1:4", "CONCLAVE_LISTN": "x"}
-    done = conclave("check", "--config", file, "--listen", "127.0.0.1:3", "--format", "json", **variables)
+    done = conclave("operator", "check", "--config", file, "--listen", "127.0.0.1:3", "--format", "json", **variables)
     reported = {setting["setting"]: (setting["value"], setting["from"]) for setting in json.loads(done.stdout)}
     assert reported == {
         "data-dir": (str(own_node.data), f"data-dir in '{file}'"),
@@ -74,7 +76,7 @@ def test_check_reports_effective_settings_and_startup_errors(own_node, tmp_path)
     ]
     for text, expected in mistakes:
         file.write_text(text)
-        assert expected in refusal(conclave("check", "--config", file))
+        assert expected in refusal(conclave("operator", "check", "--config", file))
 
 
 @pytest.mark.skipif(os.getuid() != 0, reason="only root can give files away")
@@ -90,7 +92,7 @@ def test_check_by_another_user_says_to_run_as_the_owner(tmp_path):
     shutil.chown(key, group="nogroup")
     key.chmod(0o640)
     assert "belongs to another user; run conclave as its owner" in refusal(
-        conclave("check", "--data-dir", data, "--seal-key-file", key)
+        conclave("operator", "check", "--data-dir", data, "--seal-key-file", key)
     )
 
 

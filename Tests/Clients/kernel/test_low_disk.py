@@ -117,7 +117,7 @@ def test_every_revocation_works_while_a_follower_is_low_on_disk(tmp_path, reques
         return lambda: outcome(bob.kms.encrypt, KeyId=key, Plaintext=b"x")
 
     def disable_account():
-        done = conclave("account", "disable", other.arn.split(":")[4], "--data-dir", node.data)
+        done = conclave("operator", "account", "disable", other.arn.split(":")[4], "--data-dir", node.data)
         assert done.returncode == 0, done.stderr
 
     revocations |= {

@@ -38,7 +38,7 @@ def test_packaged_config_file_lists_every_setting(own_node, tmp_path):
     # The example values are valid as they are, except for file paths.
     file = tmp_path / "conclave.yaml"
     file.write_text("\n".join(f"{name}: {value}" for name, value in lines if "/" not in value))
-    done = conclave("check", "--config", file, "--data-dir", own_node.data)
+    done = conclave("operator", "check", "--config", file, "--data-dir", own_node.data)
     assert done.returncode == 0, done.stderr
 
 

@@ -178,7 +178,7 @@ def test_command_in_the_accept_queue_of_the_admin_socket_is_dropped(make_node):
     node = make_node().start()
 
     def accounts() -> object:
-        return json.loads(conclave("account", "list", "--data-dir", node.data, "--format", "json").stdout)
+        return json.loads(conclave("operator", "account", "list", "--data-dir", node.data, "--format", "json").stdout)
 
     def queued_count() -> int:
         # A connection that is not accepted yet has the listener's path, and no inode.
@@ -187,8 +187,8 @@ def test_command_in_the_accept_queue_of_the_admin_socket_is_dropped(make_node):
 
     before = accounts()
     with ThreadPoolExecutor() as pool, stalled(node):
-        command = pool.submit(conclave, "account", "create", "--data-dir", node.data)
+        command = pool.submit(conclave, "operator", "account", "create", "--data-dir", node.data)
         wait_for(queued_count, 30, "the command to connect")
     assert command.result().returncode == 1 and "was paused" in command.result().stderr
     assert accounts() == before
-    assert conclave("account", "create", "--data-dir", node.data).returncode == 0
+    assert conclave("operator", "account", "create", "--data-dir", node.data).returncode == 0

@@ -93,7 +93,7 @@ class Container:
         return done.stdout
 
     def start(self) -> None:
-        self.run("check")
+        self.run("operator", "check")
         self.spawn("serve")
 
     def spawn(self, *arguments: str) -> None:
@@ -269,8 +269,8 @@ def test_kubernetes_manifests_start_a_cluster(containers: list, tmp_path: Path) 
     nodes[0].run("cluster", "pods", "trust", str(kubernetes.key_set))
     for node in nodes:
         wait_until_ready(node)
-    (account,) = json.loads(nodes[0].run("account", "list", "--format", "json"))["accounts"]
-    key = json.loads(nodes[0].run("account", "root-key", account["account"], "--format", "json"))
+    (account,) = json.loads(nodes[0].run("operator", "account", "list", "--format", "json"))["accounts"]
+    key = json.loads(nodes[0].run("operator", "account", "root-key", account["account"], "--format", "json"))
     assert_cluster_works(nodes, key, tmp_path)
 
     network.add_alias("conclave", nodes[0].host, API)

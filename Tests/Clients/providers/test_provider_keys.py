@@ -114,13 +114,13 @@ class Federation:
     # Returns the arguments of `conclave operator provider allow` for this issuer.
     def allow_arguments(self, *options: object) -> tuple:
         ca_file = () if "--ca-file" in options else ("--ca-file", self.issuer.ca_file)
-        return "provider", "allow", self.issuer.url, *ca_file, *options
+        return "operator", "provider", "allow", self.issuer.url, *ca_file, *options
 
     def allow(self, *options: object) -> dict:
         return self.run_json(*self.allow_arguments(*options))
 
     def list_entries(self) -> list[dict]:
-        return [one for one in self.run_json("provider", "list")["providers"] if one["issuer"] == self.issuer.url]
+        return [one for one in self.run_json("operator", "provider", "list")["providers"] if one["issuer"] == self.issuer.url]
 
     def assume(self, token: str, node: int = 0) -> str:
         """Calls AssumeRoleWithWebIdentity once, without retries. Returns ACCEPTED or the error code."""
@@ -143,7 +143,7 @@ def platform(cluster: Cluster, tmp_path: Path) -> Iterator[Federation]:
         made = Federation(cluster, issuer)
         yield made
         # Remove the provider before the issuer's port can be reused.
-        made.run("provider", "remove", issuer.url)
+        made.run("operator", "provider", "remove", issuer.url)
         cluster.nodes[0].client(service="iam").delete_open_id_connect_provider(OpenIDConnectProviderArn=made.arn)
 
 
@@ -168,10 +168,10 @@ def test_only_an_allowed_issuer_is_contacted(platform):
         [issuer.keys[0].id],
         False,
     ) and platform.list_entries() == [entry]
-    assert issuer.keys[0].id in conclave("provider", "--data-dir", platform.cluster.nodes[1].data).stdout
+    assert issuer.keys[0].id in conclave("operator", "provider", "--data-dir", platform.cluster.nodes[1].data).stdout
     assert platform.assume_on_all_nodes(issuer.token()) == {ACCEPTED}
     assert platform.assume(issuer.token(aud="somebody-else")) == REFUSED
-    platform.run_json("provider", "remove", issuer.url + "/")
+    platform.run_json("operator", "provider", "remove", issuer.url + "/")
     assert platform.assume_on_all_nodes(issuer.token()) == {REFUSED} and not platform.list_entries()
     assert issuer.calls == {DISCOVERY: 1, KEYS: 1} and issuer.authorizations == {None}
 
@@ -273,7 +273,7 @@ def test_bad_provider_responses_do_not_replace_stored_keys(platform, other_issue
         ),
     ]:
         issuer.faults = {path: lambda reply=reply: reply}
-        error = refusal(platform.run("provider", "refresh", issuer.url))
+        error = refusal(platform.run("operator", "provider", "refresh", issuer.url))
         assert sentence in error and "\x1b" not in error and len(error) < 700
     assert not other_issuer.calls and "/moved" not in issuer.calls
     assert platform.assume_on_all_nodes(issuer.token()) == {ACCEPTED}
@@ -285,7 +285,7 @@ def test_hanging_provider_delays_only_tokens_with_unknown_keys(platform):
     issuer.faults[KEYS] = issuer.hang
     with ThreadPoolExecutor(2) as pool:
         unknown = pool.submit(platform.assume, issuer.token(SigningKey()))
-        refresh = pool.submit(platform.run, "provider", "refresh", issuer.url)
+        refresh = pool.submit(platform.run, "operator", "provider", "refresh", issuer.url)
         wait_for(lambda: issuer.calls[KEYS] >= 3, 10, "both fetches to hang")
         assert platform.assume(issuer.token()) == ACCEPTED and not unknown.done()
     assert unknown.result() == "IDPCommunicationError" and "within 5 seconds" in refusal(refresh.result())
@@ -308,7 +308,7 @@ def test_invalid_provider_commands_leave_the_rule_unchanged(platform, other_issu
     issuer = platform.issuer
     before = platform.allow()
     for arguments, sentence in [
-        (("provider", "allow", issuer.url), "give the provider's CA with --ca-file"),
+        (("operator", "provider", "allow", issuer.url), "give the provider's CA with --ca-file"),
         (platform.allow_arguments("--ca-file", other_issuer.ca_file), "certificate is not trusted"),
         (platform.allow_arguments("--ca-file", issuer.secret_file), "holds no PEM certificates"),
         (platform.allow_arguments("--allow-host", other_issuer.url), "--allow-host takes HOST or HOST:PORT"),
@@ -319,9 +319,9 @@ def test_invalid_provider_commands_leave_the_rule_unchanged(platform, other_issu
             platform.allow_arguments("--token-file", private_file(tmp_path / "password", "not for providers")),
             "holds no JWT",
         ),
-        (("provider", "allow", f"http://{issuer.host}"), "the issuer must be a URL"),
-        (("provider", "refresh", other_issuer.url), "is not allowed"),
-        (("provider", "remove", other_issuer.url), "is not allowed"),
+        (("operator", "provider", "allow", f"http://{issuer.host}"), "the issuer must be a URL"),
+        (("operator", "provider", "refresh", other_issuer.url), "is not allowed"),
+        (("operator", "provider", "remove", other_issuer.url), "is not allowed"),
     ]:
         assert sentence in refusal(platform.run(*arguments))
     assert platform.list_entries() == [before] and issuer.authorizations == {None} and not other_issuer.calls
@@ -364,7 +364,7 @@ def test_sign_in_keeps_its_issuer_allowed_while_it_is_in_use(platform, other_iss
         )
 
     def allowed() -> list:
-        return [one["issuer"] for one in platform.run_json("provider", "list")["providers"] if one["keys"]]
+        return [one["issuer"] for one in platform.run_json("operator", "provider", "list")["providers"] if one["keys"]]
 
     issuer.document["token_endpoint"] = other_issuer.url + "/token"
     try:
@@ -416,6 +416,7 @@ def test_pod_joins_after_nodes_fetch_its_signing_key_with_a_bearer_token(make_no
 
         trust = ("cluster", "pods", "trust", "--identity-file", pod_token())
         allow = (
+            "operator",
             "provider",
             "allow",
             kubernetes.url,
@@ -442,8 +443,8 @@ def test_pod_joins_after_nodes_fetch_its_signing_key_with_a_bearer_token(make_no
         )
         assert len(json.loads(run("cluster", "members", "--format", "json").stdout)["nodes"]) == 2
         assert DISCOVERY not in kubernetes.calls
-        assert kubernetes.bearer not in first.log.read_text() + run("provider", "list").stdout
-        assert run("provider", "remove", kubernetes.url).returncode == 0
+        assert kubernetes.bearer not in first.log.read_text() + run("operator", "provider", "list").stdout
+        assert run("operator", "provider", "remove", kubernetes.url).returncode == 0
         wait_for(
             lambda: findings_with_code(first, "provider-not-allowed", "pods"),
             30,

@@ -69,8 +69,8 @@ def test_shares_entered_one_at_a_time_open_a_node(single_node, tmp_path):
     stdout_of(operator(single_node, "seal", "remove", "old"))
     for command in ("test", "remove"):
         assert shares[0] not in refusal(operator(single_node, "seal", command, shares[0]))
-    assert "Each share is right" in stdout_of(operator(single_node, "seal", "test", shares=shares[:1]))
-    assert "opens this node" in stdout_of(operator(single_node, "seal", "test", shares=shares[1:]))
+    assert "Each share is right" in stdout_of(operator(single_node, "seal", "check", shares=shares[:1]))
+    assert "opens this node" in stdout_of(operator(single_node, "seal", "check", shares=shares[1:]))
     assert "--shares" in refusal(operator(single_node, "seal", "remove", "file"))
     stdout_of(operator(single_node, "seal", "remove", "file", shares=shares))
     assert "last seal" in refusal(operator(single_node, "seal", "remove", "shares", shares=shares))
@@ -80,7 +80,7 @@ def test_shares_entered_one_at_a_time_open_a_node(single_node, tmp_path):
     assert "--shares" in refusal(operator(single_node, "open"))
     assert "the node is sealed" in single_node.log_tail()
     for given in ([], shares):
-        stdout_of(run("check", "--data-dir", single_node.data, shares=given))
+        stdout_of(run("operator", "check", "--data-dir", single_node.data, shares=given))
 
     assert "has 1 of the 2 shares" in stdout_of(operator(single_node, "open", shares=shares[2:]))
     wrong = shares[0][:-1] + ("A" if shares[0][-1] != "A" else "B")
@@ -118,7 +118,7 @@ def test_shares_entered_one_at_a_time_open_a_node(single_node, tmp_path):
 def test_share_prompt_hides_input_and_tolerates_a_typo(single_node):
     shares = add_shares(single_node)
     controller, device = pty.openpty()
-    command = [executable(), "operator", "seal", "test", "--shares", "--data-dir", single_node.data]
+    command = [executable(), "operator", "seal", "check", "--shares", "--data-dir", single_node.data]
     with subprocess.Popen(
         command, stdin=device, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
     ) as process:
@@ -149,9 +149,9 @@ def test_file_and_credential_seals_are_interchangeable(make_node, tmp_path):
     stdout_of(operator(node, "seal", "add", "file", tmp_path / "spare", "--name", "spare"))
     stdout_of(operator(node, "seal", "remove", "file"))
     (tmp_path / "spare").unlink()
-    assert "put it back" in operator(node, "seal", "test", "spare").stdout
+    assert "put it back" in operator(node, "seal", "check", "spare").stdout
     write_private_file(tmp_path / "spare", os.urandom(32))
-    tried = operator(node, "seal", "test")
+    tried = operator(node, "seal", "check")
     assert tried.returncode == 1 and "'credential' opens" in tried.stdout and "'spare' does not open" in tried.stdout
     assert "was replaced" in refusal(operator(node, "seal", "remove", "credential"))
     node.kill()
@@ -222,7 +222,7 @@ def test_sealed_node_waits_for_its_kms(single_node, kms, tmp_path):
     stdout_of(operator(single_node, "seal", "remove", "file"))
 
     client.disable_key(KeyId=key)
-    assert "DisabledException" in operator(single_node, "seal", "test").stdout
+    assert "DisabledException" in operator(single_node, "seal", "check").stdout
     assert metrics(single_node)['conclave_seal_usable{seal="kms"}'] == 0
     client.enable_key(KeyId=key)
     kms.stop()
@@ -259,7 +259,7 @@ def test_key_rotation_needs_no_available_seal(single_node, kms, tmp_path):
     open_node(single_node, shares)
     assert serves_secret(single_node) and serves_secret(single_node, "again")
     kms.start(same_port=True)
-    stdout_of(operator(single_node, "seal", "test", "kms"))
+    stdout_of(operator(single_node, "seal", "check", "kms"))
 
 
 def test_old_keyring_is_unchanged_until_the_upgrade_finishes(tmp_path, request):
@@ -273,8 +273,8 @@ def test_old_keyring_is_unchanged_until_the_upgrade_finishes(tmp_path, request):
         assert "upgrade" in refusal(operator(node, *command))
     assert (node.data / "keyring").read_bytes() == before
     stdout_of(run("cluster", "upgrade", "--activate", "--data-dir", node.data))
-    stdout_of(operator(node, "seal", "test", shares=add_shares(node)))
-    stdout_of(operator(node, "seal", "test", "file"))
+    stdout_of(operator(node, "seal", "check", shares=add_shares(node)))
+    stdout_of(operator(node, "seal", "check", "file"))
 
 
 @LONG

@@ -166,7 +166,7 @@ def test_grant_and_revoke_edit_only_their_statement_and_renewal_reauthorizes(fir
         is False
     )
     assert (
-        len(json.loads(administer(first_node, "grant", "--group", "g", "--role", role, "--print").stdout)["Statement"])
+        len(json.loads(administer(first_node, "grant", "--group", "g", "--role", role, "--dry-run").stdout)["Statement"])
         == 2
     )
     assert (try_renew(login), login.answer["expiresIn"]) == ("ok", 900)
@@ -315,5 +315,5 @@ def test_enable_is_refused_until_the_upgrade_is_activated(make_node, provider):
     with pytest.raises(AssertionError, match="conclave cluster upgrade"):
         enable(node.start(same_port=True), provider)
     assert "upgrade" in refusal(
-        conclave("provider", "allow", provider.url, "--ca-file", provider.ca_file, "--data-dir", node.data)
+        conclave("operator", "provider", "allow", provider.url, "--ca-file", provider.ca_file, "--data-dir", node.data)
     )

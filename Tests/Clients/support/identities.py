@@ -87,7 +87,7 @@ def create_identities(node: Node, folder: Path) -> dict:
     iam.delete_user(UserName="gone")
 
     # Roles that trust a user, another account, and an identity provider.
-    neighbour = command("account", "create", "000000000042", "--name", "neighbour")
+    neighbour = command("operator", "account", "create", "000000000042", "--name", "neighbour")
     provider = IdentityProvider(folder, "provider.example.org")
     provider_arn = iam.create_open_id_connect_provider(
         Url=provider.url,
@@ -128,7 +128,7 @@ def create_identities(node: Node, folder: Path) -> dict:
     ):
         client.tag_resource(SecretId=secret, Tags=[{"Key": "k", "Value": "v"}])
         client.update_secret(SecretId=secret, Description="other")
-    command("account", "disable", "000000000042")
+    command("operator", "account", "disable", "000000000042")
     wait_for(
         lambda: iam.get_access_key_last_used(AccessKeyId=key["AccessKeyId"])["AccessKeyLastUsed"].get("LastUsedDate"),
         30,

@@ -80,6 +80,6 @@ def user(node: Node, *actions: str, of: Identity | None = None) -> Identity:
 
 def new_account_root(node: Node) -> Identity:
     """Creates an account and returns its root."""
-    made = json.loads(conclave("account", "create", "--data-dir", node.data, "--format", "json").stdout)
+    made = json.loads(conclave("operator", "account", "create", "--data-dir", node.data, "--format", "json").stdout)
     credentials = {"AccessKeyId": made["access_key_id"], "SecretAccessKey": made["secret_access_key"]}
     return Identity(node, f"arn:aws:iam::{made['account']}:root", credentials)

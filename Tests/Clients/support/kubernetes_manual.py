@@ -31,16 +31,13 @@ def commands(after: str) -> str:
 class Installation:
     """A three-node installation with one secret."""
 
-    def __init__(self, kubernetes: Kubernetes, folder: Path, *, runs_last_release: bool = False) -> None:
+    def __init__(self, kubernetes: Kubernetes, folder: Path) -> None:
         self.kubernetes = kubernetes
         self.folder = folder
         self.key: dict = {}
         for step in ("1. Make a namespace", "2. Make the first node", "3. Tell the cluster"):
             self.shell(commands(step))
-        key_commands = commands("4. Make the root access key")
-        if runs_last_release:
-            key_commands = key_commands.replace("conclave operator account", "conclave account")
-        accounts, make_key, forward, *client = key_commands.splitlines()
+        accounts, make_key, forward, *client = commands("4. Make the root access key").splitlines()
         account = re.search(r"\d{12}", self.shell(accounts))[0]
         key = json.loads(self.shell(f"{make_key.replace('ACCOUNT', account)} --format json"))
         self.key = {f"AWS_{name.upper()}": key[name] for name in ("access_key_id", "secret_access_key")}

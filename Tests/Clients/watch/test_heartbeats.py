@@ -65,7 +65,7 @@ def test_every_end_of_access_ends_the_heartbeats(monitored_node):
         put(PolicyName="deny", PolicyDocument=DENY, **target)
 
     def disable_account(who: Identity) -> None:
-        done = conclave("account", "disable", who.arn.split(":")[4], "--data-dir", node.data)
+        done = conclave("operator", "account", "disable", who.arn.split(":")[4], "--data-dir", node.data)
         assert done.returncode == 0, done.stderr
 
     ends = {

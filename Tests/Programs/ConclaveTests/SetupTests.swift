@@ -92,9 +92,9 @@ struct SetupTests {
     @Test func directoryStaysTextInTheDropIn() throws {
         let location = BackupLocation("/usr/share/x", shares: ["/usr/share"])
         #expect(try BackupDropIn.text(for: location).hasSuffix("\n[Service]\nReadWritePaths=\"-/usr\"\n"))
-        #expect(try BackupDropIn.formerText(for: "/a b%h") == "[Service]\nReadWritePaths=\"-/a b%%h\"\n")
+        #expect(try BackupDropIn.writeRule(for: "/a b%h") == "ReadWritePaths=\"-/a b%%h\"\n")
         for path in ["/a\nUser=root", "/a\" /etc", "/a\\"] {
-            #expect(throws: CommandFailure.self) { try BackupDropIn.formerText(for: path) }
+            #expect(throws: CommandFailure.self) { try BackupDropIn.writeRule(for: path) }
         }
     }
 
@@ -108,11 +108,6 @@ struct SetupTests {
         #expect(location.localParent == parent)
         let text = try BackupDropIn.text(for: location)
         #expect(text.hasSuffix(parent == "/" ? "ProtectSystem=full\n" : "ReadWritePaths=\"-\(parent)\"\n"))
-        #expect(!BackupDropIn.namesShare(text, directory: directory, at: location))
-        for line in ["ReadWritePaths=-\(directory)", " ReadWritePaths=/srv/x \"\(location.path)/\"\r"] {
-            #expect(BackupDropIn.namesShare("[Service]\n\(line)\n", directory: directory, at: location))
-            #expect(!BackupDropIn.namesShare("#\(line)\n", directory: directory, at: location))
-        }
     }
 
     @Test func mountPointsAreUnescaped() {

@@ -109,7 +109,6 @@ struct NodeSetup {
                 "an earlier run has restored the state of '\(restore.moment ?? "latest")'; \(startOverAdvice)")
         }
         try planOwnCA(try options.readCABundle(), settings: file.settings, &plan)
-        try BackupDropIn.planRepair(file, &plan)
         return file.settings
     }
 

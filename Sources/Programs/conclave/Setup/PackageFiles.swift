@@ -14,8 +14,7 @@ enum PackageFiles {
     static let sealKey = PackagedNode.defaultSealKeyFile
     static let ca = directory + "/ca.pem"
     static let progress = directory + "/setup.json"
-    static let dropInDirectory = "/etc/systemd/system/conclave.service.d"
-    static let dropIn = dropInDirectory + "/setup.conf"
+    static let dropIn = "/etc/systemd/system/conclave.service.d/setup.conf"
     static let lockDirectory = "/run/conclave-setup"
     static let runnerEnvironment = "/etc/conclave-runner/runner.env"
     static let runnerCredentials = "/etc/conclave-runner/credentials"

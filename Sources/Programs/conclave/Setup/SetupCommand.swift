@@ -90,13 +90,8 @@ struct SetupCommand: AsyncParsableCommand {
     @Flag(name: .customLong("join-step"), help: .private)
     var isJoinStep = false
 
-    /// Set by the package after an upgrade, before it restarts the service.
-    @Flag(name: .customLong("upgrade-step"), help: .private)
-    var isUpgradeStep = false
-
     func run() async throws {
         if isJoinStep { return try await NodeSetup.joinAsServiceUser() }
-        if isUpgradeStep { return try await BackupDropIn.repairAfterUpgrade() }
         try refuseUnusedOptions(for: role)
         try restore.checkMoment()
         guard geteuid() == 0 else {
