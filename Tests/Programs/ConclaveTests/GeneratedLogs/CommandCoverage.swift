@@ -8,7 +8,7 @@ import ByteCodec
 /// whose name ends in `Command` or `Change`, at any depth, it also expects every case of that enum.
 struct CommandCoverage {
     private var expected: Set<String> = []
-    private var effective: Set<String> = []
+    private(set) var effective: Set<String> = []
 
     var missing: [String] { expected.subtracting(effective).sorted() }
 

@@ -34,6 +34,21 @@ struct GeneratedLogTests {
         #expect(missing.isEmpty, "propose these in Generators/, in a state in which they change a row")
     }
 
+    /// A release stops at a command that it cannot decode. Its pinned log has every tag and case that it knows.
+    @Test func aCommandThatTheOldestServedLevelLacksDeclaresAHigherLevel() throws {
+        var proposable = CommandCoverage(of: GeneratedLog.schema)
+        for mutation in try log(1).proposals where mutation.command.level <= .oldestServed {
+            proposable.recordEffect(of: mutation.command)
+        }
+        func proposableButUnknown(at level: FeatureLevel) throws -> [String] {
+            var known = CommandCoverage(of: GeneratedLog.schema)
+            for command in try PinnedLog(level: level).commands { known.recordEffect(of: command) }
+            return known.missing.filter(proposable.effective.contains)
+        }
+        #expect(try proposableButUnknown(at: .oldestServed) == [], "declare the newest level in their `level`")
+        #expect(try proposableButUnknown(at: .v0_1).contains("State.ClusterCommand.revokeJoinToken"))
+    }
+
     @Test(arguments: seeds)
     func comparisonUnderstandsEveryRow(seed: UInt64) throws {
         var unknownRows: Set<String> = []

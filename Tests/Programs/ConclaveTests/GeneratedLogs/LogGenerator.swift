@@ -67,24 +67,24 @@ final class LogGenerator {
 
     /// Runs all generators for 8 to 100 rounds, until every command has taken effect.
     ///
-    /// The cluster starts as a restored one of release 0.2.0, so that there are rotations to resume and rows to
-    /// migrate. It reaches the newest level by way of a random one.
-    static func generateLog(seed: UInt64) throws -> GeneratedLog {
+    /// The cluster starts as a restored one with an old layout, so that there are rotations to resume and rows to
+    /// migrate. The first two rounds have the level before `level`, if that is still served.
+    static func generateLog(seed: UInt64, level: FeatureLevel = .newest) throws -> GeneratedLog {
         let fixture = try StoreFixture(layout: .v0_2, schema: GeneratedLog.schema)
         try fixture.store.separateFromOriginal(timelineID: TimelineID(rawValue: ~seed))
         let generator = try LogGenerator(seed: seed, continuing: fixture)
-        try generator.runRounds()
+        try generator.runRounds(endingAt: level)
         return generator.log
     }
 
-    private func runRounds() throws {
+    private func runRounds(endingAt level: FeatureLevel) throws {
         try saveCheckpoint()
         try createCluster()
         try createSecretToMigrate()
-        try upgrade(to: FeatureLevel(rawValue: number(FeatureLevel.v0_3.rawValue...FeatureLevel.newest.rawValue)))
+        try upgrade(to: max(FeatureLevel(rawValue: level.rawValue - 1), .oldestServed))
         mayInterrupt = true
         for round in 1...100 where round <= 8 || !log.coverage.missing.isEmpty {
-            if round == 3 { try upgrade(to: .newest) }
+            if round == 3 { try upgrade(to: level) }
             for generator in generators.shuffled(using: &random) {
                 try run(generator)
                 if chance(30), !lateEntries.isEmpty { try append(.sealed(lateEntries.removeFirst())) }
@@ -121,15 +121,15 @@ final class LogGenerator {
 
     /// Proposes a command, unless the cluster's level is too low for it.
     func submit(_ command: Command) throws {
-        let level = try store.level()
+        let level = max(try store.level(), .oldestServed)
         guard command.level <= level else { return }
         var mutation = Mutation(
             id: ProposalID(high: random.next(), low: random.next()), account: account, at: now,
             keyTerm: keyring.currentTerm, basis: try store.committedIndex(), level: level, command: command)
-        if level >= .v0_5, chance(30) { mutation.origin = auditOrigin() }
-        if level >= .v0_12, mutation.id.low.isMultiple(of: 20) { mutation.steadyTime = now.adding(days: -30) }
+        if chance(30) { mutation.origin = auditOrigin() }
+        if mutation.id.low.isMultiple(of: 20) { mutation.steadyTime = now.adding(days: -30) }
         // No caller proposes the steps of a key rotation, so they have no permit.
-        if level >= .v0_5, !(command.value is RekeyCommand), chance(10) {
+        if !(command.value is RekeyCommand), chance(10) {
             mutation.permit = Permit(accountRevisions: [try accountRevision()])
         }
         now = now.adding(milliseconds: number(-500...2_000))

@@ -14,11 +14,9 @@ extension LogGenerator {
                 id: id, account: account, grantID: commonName(), requester: requester, right: pick([.read, .write]),
                 pattern: "a*", reason: uniqueName(), durationSeconds: number(1...7_200), approvers: "team",
                 rotatesAfter: chance(80), createdAt: now, grantExpiresAt: maybe(now.adding(days: 1)))
-            if try store.level() >= .v0_11 {
-                request.approverList = maybe([.team("team"), .person(subject: commonName())])
-                request.unverifiedAddresses = chance(50) ? ["\(commonName())@example.org"] : []
-            }
-            if try store.level() >= .v0_13 { request.coversPersonalLogin = chance(50) }
+            request.approverList = maybe([.team("team"), .person(subject: commonName())])
+            request.unverifiedAddresses = chance(50) ? ["\(commonName())@example.org"] : []
+            request.coversPersonalLogin = chance(50)
             try propose(90, .create(request))
             try propose(20, .withdraw(id, by: requester.name))
             try propose(80, .answer(id, isApproved: chance(80), by: person(), team: "team"))

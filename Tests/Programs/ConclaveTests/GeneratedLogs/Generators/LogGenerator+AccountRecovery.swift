@@ -14,7 +14,7 @@ extension LogGenerator {
         }
         try propose(80, .accounts(.discardLocalRevocations))
         let peer = try connectedPeer()
-        try propose(90, .setLevel(.newest, region: peer))
+        try propose(90, .setLevel(peerLevel(), region: peer))
         let version = AccountVersion(
             region: peer, position: TimelinePosition(timeline: .founding, index: number(0...9)))
         func part(_ rootKey: PutAccessKey) -> AccountPart {

@@ -11,15 +11,11 @@ extension LogGenerator {
             account: account, arn: arn(of: .of(commonName())).description, versionIDs: [uniqueName()],
             requestID: uniqueName(), person: commonName(), reason: uniqueName(), isPartial: chance(50), since: now)
         try propose(80, .put(value))
-        if try store.level() >= .v0_11 {
-            var replaced = value
-            replaced.replacedAt = now
-            try propose(50, .put(replaced))
-        }
+        var replaced = value
+        replaced.replacedAt = now
+        try propose(50, .put(replaced))
         try propose(50, .remove(arn: value.arn))
-        if try store.level() >= .v0_13 {
-            let holders = LoginHolders(of: value.arn, chance(70) ? [commonName(), uniqueName()] : [])
-            try proposer(of: PutLoginHolders.self)(80, PutLoginHolders(holders: holders))
-        }
+        let holders = LoginHolders(of: value.arn, chance(70) ? [commonName(), uniqueName()] : [])
+        try proposer(of: PutLoginHolders.self)(80, PutLoginHolders(holders: holders))
     }
 }

@@ -57,7 +57,7 @@ extension LogGenerator {
         let propose = proposer(of: ClusterCommand.self)
         let token = Digest.of(uniqueName())
         try propose(80, .createJoinToken(hash: token, expiresAt: now.adding(days: 1)))
-        if try store.level() >= .v0_12 { try propose(30, .revokeJoinToken(hash: token)) }
+        try propose(30, .revokeJoinToken(hash: token))
         try propose(80, .admitNode(tokenHash: token, .of(uniqueName())))
         let node = try activeNode()
         let keys = UpdateNode.KeyChange(current: pick(node.publicKeys), next: .of(uniqueName()))

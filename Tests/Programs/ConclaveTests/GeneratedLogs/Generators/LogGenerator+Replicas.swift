@@ -140,12 +140,17 @@ extension LogGenerator {
         let record = try store.replicas.region(peer)
         if record == nil { try submit(.region(.pair(region(peer), token: nil))) }
         if record?.isPaused == true { try submit(.region(.setPaused(false, region: peer))) }
-        if try store.replicas.level(ofRegion: peer) == nil { try submit(.region(.setLevel(.newest, region: peer))) }
+        if try store.replicas.level(ofRegion: peer) == nil { try submit(.region(.setLevel(peerLevel(), region: peer))) }
         if try !store.environment.read({ txn in try store.standby.isAccount(account, sharedWith: peer, in: txn) }) {
             if try store.sharedAccounts.home()?.region != store.scope.region { try submit(.region(.accounts(.leave))) }
             try submit(.region(.accounts(.share(with: peer))))
         }
         return peer
+    }
+
+    /// Rules of `apply` read a region's stored level, which stays old until the region connects again.
+    func peerLevel() -> FeatureLevel {
+        chance(80) ? .newest : FeatureLevel(rawValue: number(FeatureLevel.v0_9.rawValue...FeatureLevel.newest.rawValue))
     }
 
     /// Returns the peer's session, and begins one if it has none.
@@ -157,7 +162,7 @@ extension LogGenerator {
     func deliver(
         _ percent: Int, _ change: SecretCopy<SecretBytes>.Change, of secret: SecretReference, from peer: String
     ) throws {
-        let copy = SecretCopy(account: account, secret: secret, change: change)
+        let copy = SecretCopy(account: account, secret: secret, change: change, header: maybe(copyHeader()))
         try proposer(of: RegionCommand.self)(
             percent, .deliver(from: peer, session: session(of: peer), [store.replicas.encryptedReplica(of: copy)]))
     }
@@ -187,6 +192,12 @@ extension LogGenerator {
             requestIndex: number(1...3), conflictPolicy: pick([.none, .replace]), kmsKeyID: try kmsKeyName(),
             tags: tags(), policy: maybe("{}"), versions: [copiedVersion(.previous), copiedVersion(.current)],
             isRuleReplica: chance(40))
+    }
+
+    func copyHeader() -> CopyHeader {
+        CopyHeader(
+            position: TimelinePosition(timeline: .founding, index: number(1...9)), isEstablished: chance(50),
+            followedEpoch: chance(20) ? number(0...5) : nil)
     }
 
     func takeoverClaim() -> TakeoverClaim { TakeoverClaim(requestIndex: number(1...3), promotionEpoch: number(1...5)) }

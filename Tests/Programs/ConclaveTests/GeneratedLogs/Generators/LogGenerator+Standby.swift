@@ -160,6 +160,7 @@ extension LogGenerator {
     ) throws {
         guard chance(percent) else { return }
         var copy = ParameterCopy(id: id, suffix: SecretReference.of("a").suffix, change: change)
+        copy.header = maybe(copyHeader())
         if case .parameter(_, let suffix) = try replicationRow(of: id)?.resource { copy.suffix = suffix }
         try submit(.parameterReplicas(.deliver(from: peer, session: session(of: peer), [copy])))
     }
