@@ -11,7 +11,6 @@ AWS_OWN = {"s3", "s3api", "configure", "login", "logout"}
 PLAIN_AWS = {
     "README.md": "shows that AWS's clients work unchanged",
     "docs/use/clients.md": "sets up AWS's clients",
-    "docs/reference/older-releases.md": "calls clusters from before 0.12.0, which `conclave with` refuses",
     "Sources/Programs/Dev/DevCommand.swift": "sets up AWS's clients",
     "Deploy/compose/README.md": "serves macOS and Windows, which have no conclave",
     "Deploy/kubernetes/README.md": "serves macOS and Windows, which have no conclave",

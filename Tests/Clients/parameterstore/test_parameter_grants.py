@@ -194,7 +194,7 @@ def test_error_advises_a_person_to_use_a_separate_role(node, provider):
     person.sign_in(role).login.client("ssm").delete_parameter(Name=name)
 
 
-def test_policy_on_the_upgrade_page_allows_the_deletion(node, tmp_path):
+def test_policy_in_the_manual_allows_the_deletion(node, tmp_path):
     iam = node.client(service="iam")
     iam.create_user(UserName="ci")
     access(node, "grant", "--user", "ci", "--write", "ssm:/shop/*")
@@ -204,7 +204,7 @@ def test_policy_on_the_upgrade_page_allows_the_deletion(node, tmp_path):
         ssm.put_parameter(Name=name, Value="1", Type="SecureString", KeyId=key)
     assert outcome(ssm.delete_parameter, Name="/shop/a") == DENIED
 
-    (block,) = blocks("docs/reference/older-releases.md", "From 0.10.0")
+    (block,) = blocks("docs/reference/policies.md", "Protected parameters")
     settings = {name: text for name, text in node.client_environment().items() if name.startswith("AWS_")}
     Terminal(tmp_path, **settings).run(block)
     ssm.delete_parameter(Name="/shop/a")
