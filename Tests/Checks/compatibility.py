@@ -1,9 +1,10 @@
-"""Runs the quick client tests of a release, unchanged, against the executable in CONCLAVE_BINARY.
+"""Runs the last release's walks through its manual, unchanged, against the executable in CONCLAVE_BINARY.
 
-Other arguments go to pytest, which runs in a temporary copy of the release's Tests/Clients. The exit status is pytest's.
+These are all tests in that release's Tests/Clients/manual, which take their commands from that release's pages. Other
+arguments go to pytest, which runs in a temporary copy of the release. The exit status is pytest's.
 
-Tests/Checks/compatibility-COMMIT.txt lists the tests that must fail, with the reasons. This file is also the pytest plugin
-that reports those as passed, and fails a listed test that passes or does not exist.
+compatibility.txt lists the tests that must fail, each under its breaking change in CHANGELOG.md. This file is also the
+pytest plugin that reports those as passed, and fails a listed test that passes or does not exist.
 """
 
 from __future__ import annotations
@@ -13,7 +14,6 @@ import os
 import re
 import shutil
 import signal
-import ssl
 import subprocess
 import sys
 import tempfile
@@ -23,21 +23,35 @@ from pathlib import Path
 import pytest
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-LAST_RELEASE = "5968c15"
+LAST_RELEASE = "fd378948"
+LIST = "Tests/Checks/compatibility.txt"
+# This compares the release's generated pages with the executable, so any new option or reworded help would fail it.
+NOT_A_WALK = "manual/test_readme.py::test_the_generated_reference_pages_are_current"
 DIFFERENCES = pytest.StashKey[dict[str, str]]()
 HAS_FAILED = pytest.StashKey[bool]()
 
 
-def read_differences(file: Path) -> dict[str, str]:
-    """Returns the reason for each test ID. A paragraph has a reason in lines that start with #, and one ID per line."""
+def breaking_changes(changelog: str) -> list[str]:
+    """Returns the bold start of each entry under "Breaking changes" of the newest release."""
+    newest = changelog.partition("\n## ")[2].partition("\n## ")[0]
+    entries = newest.partition("\n### Breaking changes\n")[2].partition("\n### ")[0]
+    return re.findall(r"^- \*\*(.+?)\*\*", entries, re.MULTILINE)
+
+
+def read_differences(checkout: Path) -> dict[str, str]:
+    """Returns the breaking change of each listed test."""
+    changes = breaking_changes((checkout / "CHANGELOG.md").read_text())
     differences = {}
-    for paragraph in file.read_text().split("\n\n") if file.exists() else []:
-        lines = [line for line in paragraph.splitlines() if line.strip()]
-        reason = " ".join(line.lstrip("# ") for line in lines if line.startswith("#"))
+    for paragraph in (checkout / LIST).read_text().split("\n\n"):
+        lines = paragraph.strip().splitlines()
         for test in (line for line in lines if not line.startswith("#")):
-            if not reason:
-                raise pytest.UsageError(f"{file.name} gives no reason for {test}")
-            differences[test] = reason
+            change = lines[0].removeprefix("# ")
+            if change not in changes:
+                raise pytest.UsageError(
+                    f"{LIST} names no breaking change for {test}. "
+                    "Begin its paragraph with '# ' and the bold start of an entry in CHANGELOG.md."
+                )
+            differences[test] = change
     return differences
 
 
@@ -45,28 +59,16 @@ def read_differences(file: Path) -> dict[str, str]:
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--differences", type=Path, help="the list of the tests that must fail")
-
-
-def replace_unknown_curve() -> None:
-    """The tests of 0.10.0 choose X25519 for its speed, which Debian 12's Python cannot select."""
-    set_curve = ssl.SSLContext.set_ecdh_curve
-    try:
-        set_curve(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), "X25519")
-    except ssl.SSLError:
-        pytest.MonkeyPatch().setattr(
-            ssl.SSLContext, "set_ecdh_curve", lambda self, name: set_curve(self, name.replace("X25519", "prime256v1"))
-        )
+    parser.addoption("--checkout", type=Path, help="the checkout that has the changelog and the list")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    replace_unknown_curve()
-    config.stash[DIFFERENCES] = read_differences(config.option.differences)
-    files = {str(file.relative_to(config.rootpath)) for file in config.rootpath.rglob("*.py")}
+    config.stash[DIFFERENCES] = read_differences(config.option.checkout)
+    files = {str(file.relative_to(config.rootpath)) for file in config.rootpath.glob("manual/*.py")}
     for test in config.stash[DIFFERENCES]:
         file, _, name = test.partition("::")
         if not name or file not in files:
-            raise pytest.UsageError(f"{config.option.differences.name} lists {test}, which does not exist")
+            raise pytest.UsageError(f"{LIST} lists {test}, which does not exist")
 
 
 @pytest.hookimpl(wrapper=True)
@@ -83,7 +85,7 @@ def pytest_make_collect_report(
     ]
     if report.passed and missing:
         report.outcome = "failed"
-        report.longrepr = f"{collector.config.option.differences.name} lists {missing[0]}, which does not exist"
+        report.longrepr = f"{LIST} lists {missing[0]}, which does not exist"
     return report
 
 
@@ -104,7 +106,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
         report.longrepr = None
     elif report.when == "call" and HAS_FAILED not in item.stash:
         report.outcome = "failed"
-        report.longrepr = f"this test passes; remove it from {item.config.option.differences.name}"
+        report.longrepr = f"this test passes; remove it from {LIST}"
     return report
 
 
@@ -125,28 +127,18 @@ def prepare_tree(commit: str, tree: Path, binary: Path) -> None:
     subprocess.run(["tar", "-x", "-C", tree], input=archive, check=True)
     # Some tests run programs as another user.
     tree.chmod(0o755)
-    state = Path(os.environ.get("CONCLAVE_STATE_DIR") or REPOSITORY / ".conclave")
-    links = {".venv": Path(sys.prefix), ".build/release/conclave": binary, ".conclave/previous": state / "previous"}
-    for name, target in links.items():
-        if target.exists():
-            (tree / name).parent.mkdir(parents=True, exist_ok=True)
-            (tree / name).symlink_to(target.absolute())
+    for name, target in {".venv": Path(sys.prefix), ".build/release/conclave": binary}.items():
+        (tree / name).parent.mkdir(parents=True, exist_ok=True)
+        (tree / name).symlink_to(target.absolute())
     # The release's ./Cluster/up would otherwise install its older packages into this checkout's virtual environment.
     shutil.copy(REPOSITORY / "Tests/Clients/requirements.txt", tree / "Tests/Clients")
     shutil.copy(__file__, tree / "Tests/Clients/compatibility.py")
-    # The tests of old data and upgrades must expect this build's version and level.
-    constants = "Tests/Clients/support/release.py"
-    if (tree / constants).exists():
-        with (tree / constants).open("a") as file:
-            file.writelines(re.findall(r"^(?:VERSION|LEVEL) = .*\n", (REPOSITORY / constants).read_text(), re.M))
 
 
-def run_pytest(folder: Path, arguments: list[str]) -> int:
-    cleared = ("CONCLAVE_LONG", "CONCLAVE_TESTS", "CONCLAVE_STATE_DIR", "PYTHONPATH")
+def run_pytest(folder: Path, binary: Path, arguments: list[str]) -> int:
+    cleared = ("CONCLAVE_TESTS", "CONCLAVE_STATE_DIR", "PYTHONPATH")
     environment = {name: value for name, value in os.environ.items() if name not in cleared}
-    for name in ("CONCLAVE_BINARY", "CONCLAVE_RELEASES"):
-        if environment.get(name):
-            environment[name] = os.path.abspath(environment[name])
+    environment |= {"CONCLAVE_LONG": "1", "CONCLAVE_BINARY": str(binary.absolute())}
     # Ctrl-C reaches pytest too, which needs the tree until it has stopped its nodes.
     signal.signal(signal.SIGINT, lambda *_: None)
     command = [sys.executable, "-m", "pytest", "-p", "compatibility", *arguments]
@@ -157,10 +149,9 @@ def run_pytest(folder: Path, arguments: list[str]) -> int:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
-    parser.add_argument("--release", default=LAST_RELEASE, metavar="COMMIT", help="default: %(default)s")
     parser.add_argument("--about", action="append", default=[], metavar="NAME", help="only the tests about this")
     options, arguments = parser.parse_known_args()
-    commit = find_commit(options.release)
+    commit = find_commit(LAST_RELEASE)
     binary = Path(os.environ.get("CONCLAVE_BINARY", ""))
     if not binary.is_file():
         sys.exit("Set CONCLAVE_BINARY to the executable to test.")
@@ -171,10 +162,10 @@ def main() -> int:
         known = {"kernel"} | {module.name.lower() for module in tree.glob("Sources/*/*")}
         about = [f"--about={name}" for name in options.about if name in known]
         if options.about and not about:
-            print(f"{options.release} has no tests about {', '.join(options.about)}.")
+            print(f"{LAST_RELEASE} has no tests about {', '.join(options.about)}.")
             return pytest.ExitCode.NO_TESTS_COLLECTED
-        differences = REPOSITORY / f"Tests/Checks/compatibility-{commit[:7]}.txt"
-        return run_pytest(tree / "Tests/Clients", [f"--differences={differences}", *about, *arguments])
+        selection = ["--override-ini=testpaths=manual", f"--deselect={NOT_A_WALK}", *about]
+        return run_pytest(tree / "Tests/Clients", binary, [f"--checkout={REPOSITORY}", *selection, *arguments])
 
 
 if __name__ == "__main__":
