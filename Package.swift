@@ -231,7 +231,7 @@ let package = Package(
                 "conclave", on: ["Agent", "Apply", "Backups", "CMalloc", "Console", "Dev", "EntryPoint", "Explain", "Exposure", "Import", "Kubernetes", "Login", "Notifications", "Regions", "Watch"], unoptimized),
             program("conclave-client", on: ["AccessRequestClient", "Agent", "CStaticStartup", "EntryPoint", "Import", "Login"], unoptimized, linker: staticExecutable),
             // A program of its own, so that no node links a database's library.
-            program("conclave-database", on: ["CLinux", "CMariaDB", "COpenSSL", "CPostgreSQL"] + onlyPinned, unoptimized),
+            program("conclave-database", on: ["CLinux", "CMariaDB", "COpenSSL", "CPostgreSQL", "Encodings"] + onlyPinned, unoptimized),
         ]),
 
         // What breaks, and what notices; none of it ships.

@@ -1,8 +1,9 @@
+internal import Encodings
+
 /// 32 bytes of SHA-256 or HMAC-SHA-256, held without an allocation. Not secret by itself.
 package struct Digest: Hashable, Sendable {
     /// Length, in bytes.
     package static let byteCount = 32
-    private static let hexDigits: StaticString = "0123456789abcdef"
 
     @usableFromInline var words: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
 
@@ -55,25 +56,10 @@ package struct Digest: Hashable, Sendable {
     }
 
     /// 64 lower-case hexadecimal digits.
-    package var hex: String {
-        var text: [UInt8] = []
-        appendHex(to: &text)
-        return String(decoding: text, as: UTF8.self)
-    }
+    package var hex: String { Hex.encode(bytes) }
 
     /// Appends 64 lower-case hexadecimal digits.
-    package func appendHex(to text: inout [UInt8]) {
-        withUnsafeBytes { bytes in
-            withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 2 * Self.byteCount) { hex in
-                let digits = Self.hexDigits.utf8Start
-                for i in 0..<Self.byteCount {
-                    hex[2 * i] = digits[Int(bytes[i] >> 4)]
-                    hex[2 * i + 1] = digits[Int(bytes[i] & 0xf)]
-                }
-                text.append(contentsOf: hex)
-            }
-        }
-    }
+    package func appendHex(to text: inout [UInt8]) { withUnsafeBytes { Hex.append($0, to: &text) } }
 
     /// Compares in a time that does not depend on where the digests differ. Use it wherever one side is secret.
     package func isEqualInConstantTime(to other: Digest) -> Bool {

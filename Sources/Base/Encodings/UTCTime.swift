@@ -4,6 +4,8 @@ package struct UTCTime {
 
     package init(millisecondsSince1970: Int64) { self.millisecondsSince1970 = millisecondsSince1970 }
 
+    package var secondsSince1970: Int64 { millisecondsSince1970 / 1_000 }
+
     /// RFC 3339, for example `2026-01-31T23:59:59.123Z`.
     package var text: String {
         let time = CivilTime(secondsSince1970: millisecondsSince1970 / 1000)
@@ -16,7 +18,7 @@ package struct UTCTime {
 }
 
 extension UTCTime {
-    /// Parses an RFC 3339 time, with `Z` or an offset. Digits beyond milliseconds are dropped.
+    /// Parses an RFC 3339 time, with `Z` or an offset, which may lack its colon. Drops digits beyond milliseconds.
     package init?(rfc3339 text: String) {
         let bytes = text.uppercased().utf8
         let pattern = "####-##-##T##:##:##"
@@ -33,7 +35,9 @@ extension UTCTime {
             zone = zone.dropFirst(1 + digits.count)
         }
         if !zone.elementsEqual("Z".utf8) {
-            guard let offset = (DateFields(zone, pattern: "+##:##") ?? DateFields(zone, pattern: "-##:##"))?.numbers,
+            let digits = zone.dropFirst()
+            guard zone.first == UInt8(ascii: "+") || zone.first == UInt8(ascii: "-"),
+                let offset = (DateFields(digits, pattern: "##:##") ?? DateFields(digits, pattern: "##|##"))?.numbers,
                 offset[0] < 24, offset[1] < 60
             else { return nil }
             seconds += Int64(offset[0] * 3_600 + offset[1] * 60) * (zone.first == UInt8(ascii: "+") ? -1 : 1)

@@ -1,4 +1,5 @@
-internal import Glibc
+internal import Encodings
+
 
 /// Recognizes host names and addresses that can only refer to this machine.
 package enum LoopbackHost {
@@ -15,10 +16,9 @@ package enum LoopbackHost {
 
     /// Whether only this machine can reach a host: `localhost`, 127.0.0.0/8 or `::1`, without brackets.
     package static func isLoopback(_ host: String) -> Bool {
-        var bytes = [UInt8](repeating: 0, count: 16)
-        if inet_pton(AF_INET, host, &bytes) == 1 { return bytes.first == 127 }
-        if inet_pton(AF_INET6, host, &bytes) == 1 { return bytes.dropLast().allSatisfy { $0 == 0 } && bytes.last == 1 }
-        return host.lowercased() == "localhost"
+        guard let address = IPAddress(host) else { return host.lowercased() == "localhost" }
+        let isMapped = address.isV4 && host.contains(":")
+        return address.isLoopback && !isMapped
     }
 
     private static func isPortSuffix(_ rest: Substring) -> Bool {

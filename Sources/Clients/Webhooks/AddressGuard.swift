@@ -1,5 +1,4 @@
 internal import Encodings
-internal import Glibc
 package import HTTPClient
 package import NIOCore
 internal import Processes
@@ -56,32 +55,22 @@ package enum AddressGuard {
     /// Whether a connection to an address that `host` resolves to is allowed. A loopback address must be given
     /// literally, so that whoever controls a DNS name cannot direct the caller to its own machine.
     static func canConnect(_ address: String, for host: String) -> Bool {
-        guard let bits = bits(of: address) else { return false }
-        func isIn(_ networks: [(String, Int)]) -> Bool {
-            networks.contains { start, length in
-                Self.bits(of: start).map { ($0 ^ bits) >> ((start.contains(":") ? 128 : 32) - length) == 0 } ?? true
-            }
-        }
-        return isIn(loopbackNetworks) ? Self.bits(of: host) == bits : !isIn(forbiddenNetworks)
+        guard let address = destination(of: address) else { return false }
+        if address.isLoopback { return destination(of: host) == address }
+        return !forbiddenNetworks.contains { IPNetwork($0)?.contains(address) ?? true }
     }
 
-    private static let loopbackNetworks = [("127.0.0.0", 8), ("::1", 128)]
     private static let forbiddenNetworks = [
         // Unspecified (which Linux treats as this machine), link-local, multicast and reserved addresses.
-        ("0.0.0.0", 8), ("::", 96), ("169.254.0.0", 16), ("fe80::", 10), ("224.0.0.0", 3), ("ff00::", 8),
+        "0.0.0.0/8", "::/96", "169.254.0.0/16", "fe80::/10", "224.0.0.0/3", "ff00::/8",
         // Cloud metadata services that are not link-local.
-        ("fd00:ec2::", 32), ("fd20:ce::254", 128), ("100.100.100.200", 32), ("168.63.129.16", 32),
+        "fd00:ec2::/32", "fd20:ce::254", "100.100.100.200", "168.63.129.16",
     ]
 
-    /// Parses an IP address. An IPv4 address gives the same value whether it is plain, IPv4-mapped or NAT64-prefixed
-    /// (RFC 6052).
-    private static func bits(of address: String) -> UInt128? {
-        var bytes = [UInt8](repeating: 0, count: 16)
-        guard inet_pton(AF_INET6, address.contains(":") ? address : "::ffff:" + address, &bytes) == 1 else {
-            return nil
-        }
-        let bits: UInt128 = bytes.reduce(0) { $0 << 8 | UInt128($1) }
-        let isTranslated = bytes.starts(with: [0, 0x64, 0xFF, 0x9B, 0, 0, 0, 0, 0, 0, 0, 0])
-        return isTranslated ? 0xFFFF_0000_0000 | bits & 0xFFFF_FFFF : bits
+    /// Parses an address. One with NAT64's prefix, `64:ff9b::/96` (RFC 6052), leads to the IPv4 address at its end.
+    private static func destination(of text: String) -> IPAddress? {
+        guard let address = IPAddress(text) else { return nil }
+        let isTranslated = IPNetwork("64:ff9b::/96")?.contains(address) == true
+        return isTranslated ? IPAddress(v4: UInt32(truncatingIfNeeded: address.bits)) : address
     }
 }

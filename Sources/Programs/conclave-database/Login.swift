@@ -1,3 +1,4 @@
+import Encodings
 import Glibc
 
 /// Connection settings and credentials, validated from a secret's JSON.
@@ -122,14 +123,10 @@ struct Login {
     func hasUser(_ other: String) -> Bool { user.utf8.elementsEqual(other.utf8) }
 
     private static func isHost(_ text: String) -> Bool {
-        var address = in6_addr()
-        return text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_".contains($0)) }
-            || inet_pton(AF_INET6, text, &address) == 1
+        text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_".contains($0)) } || IPAddress(text) != nil
     }
 
     private static func isLoopback(_ host: String) -> Bool {
-        var address = in_addr()
-        return host == "localhost" || host == "::1"
-            || (inet_pton(AF_INET, host, &address) == 1 && UInt32(bigEndian: address.s_addr) >> 24 == 127)
+        host == "localhost" || host == "::1" || (!host.contains(":") && IPAddress(host)?.isLoopback == true)
     }
 }

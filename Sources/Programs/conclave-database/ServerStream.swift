@@ -1,4 +1,5 @@
 import COpenSSL
+import Encodings
 import Glibc
 
 /// A blocking TCP connection, with or without TLS. Every wait has a timeout.
@@ -71,7 +72,7 @@ final class ServerStream {
         guard let tls, let certificate = SSL_get0_peer_certificate(tls),
             X509_digest(certificate, EVP_sha1(), &digest, nil) == 1
         else { return nil }
-        return digest.map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
+        return Hex.encode(digest)
     }
 
     /// Starts TLS, and verifies the server's certificate as the login requires.

@@ -2,6 +2,7 @@ internal import API
 internal import Access
 internal import ClusterIdentity
 internal import CommandLine
+internal import Encodings
 internal import Glibc
 internal import HTTPServer
 internal import Logging
@@ -9,7 +10,6 @@ internal import NIOCore
 internal import NIOPosix
 internal import Node
 internal import Operator
-internal import Policies
 internal import Processes
 internal import State
 internal import TLS
@@ -174,7 +174,7 @@ extension NodeProcess {
         configuration.longPollConnections = budget.dedicatedWatcherCount
         if !settings.trustedProxies.isEmpty {
             configuration.isTrustedProxy = { [proxies = settings.trustedProxies] text in
-                Network(text).map { address in proxies.contains { $0.contains(address) } } ?? false
+                IPAddress(text).map { address in proxies.contains { $0.contains(address) } } ?? false
             }
         }
         return configuration

@@ -1,4 +1,5 @@
 internal import Crypto
+internal import Encodings
 internal import Synchronization
 internal import Threads
 
@@ -89,10 +90,7 @@ package final class Keyring: Sendable {
     package func write(to path: String) throws(KeyringError) { try PrivateFile.write(encoded.span.bytes, to: path) }
 
     /// 32 random hexadecimal digits.
-    package static func randomIdentifier() -> String {
-        let bytes = SecureRandom.bytes(16)
-        return bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
-    }
+    package static func randomIdentifier() -> String { Hex.encode(SecureRandom.bytes(16)) }
 
     // MARK: Building
 

@@ -40,9 +40,7 @@ struct Receiver: Equatable, Sendable {
             && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-" || $0 == "_") }
     }
 
-    static func newID() -> String {
-        SecureRandom.bytes(16).map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
-    }
+    static func newID() -> String { Keyring.randomIdentifier() }
 
     /// Stores the URL together with a new signing key.
     mutating func wrap(url: String, with keyring: Keyring) {

@@ -1,5 +1,6 @@
 internal import ByteCodec
 internal import Crypto
+internal import Encodings
 internal import Identities
 internal import KMS
 internal import LMDB
@@ -14,10 +15,7 @@ extension RowSummary {
     /// Summarizes a row that this release does not understand.
     init(unknownRow content: [UInt8], at key: [UInt8], of table: String) {
         let isText = key.allSatisfy { (0x20..<0x7F).contains($0) }
-        let name =
-            isText
-            ? String(decoding: key, as: UTF8.self)
-            : key.map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
+        let name = isText ? String(decoding: key, as: UTF8.self) : Hex.encode(Array(key))
         self.init(type: "row", name: "\(table)/\(name)", attributes: ["content": content])
     }
 }

@@ -1,5 +1,5 @@
 package import Crypto
-internal import FoundationEssentials
+internal import Encodings
 
 /// A response in AWS's Query protocol. Only extracts elements that contain text and have no attributes.
 package struct XMLAnswer {
@@ -24,15 +24,8 @@ package struct XMLAnswer {
         }
     }
 
-    /// Parses an ISO 8601 element into seconds since 1970.
-    package func time(_ element: String) -> Int64? {
-        guard let text = text(element)?.split(separator: ".").first else { return nil }
-        // Dropping the fractional seconds also drops the trailing Z.
-        guard let date = try? Date(text.hasSuffix("Z") ? String(text) : String(text) + "Z", strategy: .iso8601) else {
-            return nil
-        }
-        return Int64(date.timeIntervalSince1970)
-    }
+    /// Parses an RFC 3339 element into seconds since 1970.
+    package func time(_ element: String) -> Int64? { text(element).flatMap { UTCTime(rfc3339: $0) }?.secondsSince1970 }
 
     private func withElementBytes<Value>(_ element: String, _ read: (UnsafeRawBufferPointer) -> Value?) -> Value? {
         body.withUnsafeBytes { bytes in

@@ -1,5 +1,6 @@
 internal import CommandLine
 internal import Crypto
+internal import Encodings
 internal import HTTPClient
 internal import JSON
 internal import Telemetry
@@ -44,7 +45,7 @@ package enum ExternalCredentials: Equatable, Sendable {
             accessKeyID: id, secret: secret,
             sessionToken: try member(isFromProcess ? "SessionToken" : "Token", of: json))
         if let time = try member("Expiration", of: json) {
-            guard let expiry = LoginToken.parseTime(time) else {
+            guard let expiry = UTCTime(rfc3339: time)?.secondsSince1970 else {
                 throw ClientFailure("\(sourceName) gave an Expiration that is not in RFC 3339")
             }
             credentials.expiry = expiry

@@ -1,7 +1,6 @@
 internal import CommandLine
 internal import Crypto
 internal import Encodings
-internal import FoundationEssentials
 internal import HTTPClient
 internal import JSON
 internal import NIOCore
@@ -61,7 +60,8 @@ package struct LoginToken: Sendable {
         guard let accessToken = json["accessToken"], let id = accessToken["accessKeyId"]?.text,
             case .secret(let secret)? = accessToken["secretAccessKey"],
             let token = accessToken["sessionToken"]?.text, id.isVisibleASCII, token.isVisibleASCII,
-            let expiry = accessToken["expiresAt"]?.text.flatMap(Self.parseTime), let clientID = json["clientId"]?.text,
+            let expiry = accessToken["expiresAt"]?.text.flatMap({ UTCTime(rfc3339: $0) })?.secondsSince1970,
+            let clientID = json["clientId"]?.text,
             case .secret(let refreshToken)? = json["refreshToken"], case .secret(let pem)? = json["dpopKey"],
             let key = try? ES256Key(pem: pem)
         else { return nil }
@@ -103,11 +103,5 @@ package struct LoginToken: Sendable {
         else { return nil }
         let payload = String(parts[1].prefix { $0 != "=" })
         return Base64URL.decode(payload.utf8.span.bytes).flatMap { try? JSONReader.read($0.span.bytes) }?[name]?.text
-    }
-
-    /// Parses an RFC 3339 time to Unix seconds. SDKs write it with or without a fraction, and with `Z` or an offset.
-    static func parseTime(_ text: String) -> Int64? {
-        let zone = text.dropFirst(19).drop { $0 == "." || $0.isNumber }
-        return (try? Date(String(text.prefix(19) + zone), strategy: .iso8601)).map { Int64($0.timeIntervalSince1970) }
     }
 }

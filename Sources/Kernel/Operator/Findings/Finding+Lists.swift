@@ -1,5 +1,4 @@
 internal import Encodings
-internal import FoundationEssentials
 internal import State
 
 extension Finding {
@@ -113,8 +112,11 @@ extension Finding: Codable {
             } ?? .account(account)
         }
         func time(_ text: String) throws -> Timestamp {
-            let date = try Date.ISO8601FormatStyle(includingFractionalSeconds: true).parse(text)
-            return Timestamp(millisecondsSince1970: Int64((date.timeIntervalSince1970 * 1_000).rounded()))
+            guard let parsed = UTCTime(rfc3339: text) else {
+                throw DecodingError.dataCorrupted(
+                    DecodingError.Context(codingPath: decoder.codingPath, debugDescription: "a time is not RFC 3339"))
+            }
+            return Timestamp(millisecondsSince1970: parsed.millisecondsSince1970)
         }
         // A client chooses the expiry time, so a value that cannot be parsed must not make a node's findings
         // unreadable.

@@ -1,4 +1,5 @@
 internal import Crypto
+internal import Encodings
 internal import NIOHTTP1
 internal import Processes
 internal import Synchronization
@@ -94,7 +95,5 @@ final class RuntimeAPI: Sendable {
         "Root=1-\(String(WallClock.milliseconds / 1_000, radix: 16))-\(randomHex(bytes: 12));Parent=\(randomHex(bytes: 8));Sampled=0"
     }
 
-    private static func randomHex(bytes count: Int) -> String {
-        SecureRandom.bytes(count).map { String(Int($0) + 0x100, radix: 16).dropFirst() }.joined()
-    }
+    private static func randomHex(bytes count: Int) -> String { Hex.encode(SecureRandom.bytes(count)) }
 }

@@ -1,5 +1,6 @@
 import CMariaDB
 import COpenSSL
+import Encodings
 
 /// Statements that contain a password. MySQL redacts passwords in its logs. MariaDB logs statements verbatim, so it is
 /// sent the hash instead, unless it needs the plaintext for another plugin or for strength validation.
@@ -41,9 +42,7 @@ extension MySQLConnection {
 
     /// The hash that mysql_native_password stores. Nil if OpenSSL forbids SHA-1.
     static func nativeHash(of password: String) -> String? {
-        sha1(Array(password.utf8)).flatMap(sha1).map {
-            "*" + $0.map { ($0 < 16 ? "0" : "") + String($0, radix: 16, uppercase: true) }.joined()
-        }
+        sha1(Array(password.utf8)).flatMap(sha1).map { "*" + Hex.encode($0).uppercased() }
     }
 
     private static func sha1(_ bytes: [UInt8]) -> [UInt8]? {

@@ -1,4 +1,5 @@
 import COpenSSL
+import Encodings
 
 /// One server, accessed as its administrator. Each server has its own users: neither replication nor clustering copies
 /// them.
@@ -61,7 +62,7 @@ struct ValkeyServer {
     static func hash(_ password: String) -> String {
         var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
         SHA256(password, password.utf8.count, &digest)
-        return digest.map { String(Int($0) + 0x100, radix: 16).dropFirst() }.joined()
+        return Hex.encode(digest)
     }
 
     /// Returns the user's password hashes. Fails if the user is missing, is disabled, or accepts any password.

@@ -4,7 +4,6 @@ internal import Glibc
 internal import Logging
 internal import Node
 internal import Operator
-internal import Policies
 
 /// The settings of `conclave serve`.
 ///
@@ -27,7 +26,7 @@ struct ServeSettings: Sendable {
     /// that is a wildcard, the host that other nodes connect to.
     var apiAdvertise: NodeAddress?
     /// `proxy-protocol-from`: the load balancers, whose connections to the API start with a PROXY header. Default: none.
-    var trustedProxies: [Network] = []
+    var trustedProxies: [IPNetwork] = []
     /// `ops-listen`: address and port for health and metrics, without TLS or authentication. Default: none.
     var opsAddress: (host: String, port: Int)?
     /// `join`: comma-separated peer addresses of the cluster to join. After joining, they are used only to find peers

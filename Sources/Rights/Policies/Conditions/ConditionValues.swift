@@ -1,3 +1,5 @@
+internal import Encodings
+
 /// The values that a condition compares with, compiled for its operator (iam.md section 3.2).
 enum ConditionValues: Hashable, Sendable {
     /// The patterns contain wildcards only if the operator supports them.
@@ -9,7 +11,7 @@ enum ConditionValues: Hashable, Sendable {
     case dates([Int64], ConditionOperator.Order)
     case bools([Bool])
     case binaries([[UInt8]])
-    case networks([Network])
+    case networks([IPNetwork])
     /// The values of `Null`: whether the key must be absent.
     case mustBeAbsent([Bool])
     /// The operator requires numbers, dates or Booleans, but no value could be parsed as one.
@@ -43,7 +45,7 @@ enum ConditionValues: Hashable, Sendable {
         case .binaries(let binaries): return binaries.contains { $0.span.isSame(as: bytes) }
         // A value that is not an IP address is in no network.
         case .networks(let networks):
-            return Network(text).map { address in networks.contains { $0.contains(address) } } ?? false
+            return IPNetwork(text).map { value in networks.contains { $0.contains(value.start) } } ?? false
         case .mustBeAbsent, .unparsable: return nil
         }
     }

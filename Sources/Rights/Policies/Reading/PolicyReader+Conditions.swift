@@ -55,7 +55,7 @@ extension PolicyReader {
         case .stringIgnoringCase: .textsIgnoringCase(texts.map { Pattern($0.utf8, variableFeatures) })
         case .pattern: .texts(compilePatterns(texts))
         case .arn: .arns(compileARNPatterns(texts))
-        case .ipAddress: .networks(parseValues(texts) { Network($0) })
+        case .ipAddress: .networks(parseValues(texts) { IPNetwork($0) })
         case .number(let order): comparableValues(texts, ConditionValues.parseNumber) { .numbers($0, order) }
         case .date(let order): comparableValues(texts, PolicyDate.milliseconds) { .dates($0, order) }
         case .bool: comparableValues(texts, ConditionValues.parseBool) { .bools($0) }
