@@ -37,7 +37,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
     private let seriesGuard: SeriesGuard
     private let storeMonitor: SnapshotStoreMonitor
     private let verifier: BackupVerifier
-    private let tasks: [Task<Void, Never>]
+    private let storeMonitorTask: Task<Void, Never>
 
     package var witness: BackupWitness { BackupWitness(snapshots: snapshots) }
 
@@ -58,7 +58,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
         // Error ignored: the file's verification tries again, and reports a failure.
         try? settings.storeNote.save(in: node.directory)
         node.member.fileVerifier.add([settings.storeNote.verifiedFile(in: node.directory)])
-        tasks = [Task { await RootSealTask(node: node).run() }, Task { [storeMonitor] in await storeMonitor.run() }]
+        storeMonitorTask = Task { [storeMonitor] in await storeMonitor.run() }
     }
 
     package func makeComponents() -> [any Component] { [] }
@@ -122,7 +122,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
             + snapshots.pruningFindings(backups) + divergenceFindings
     }
 
-    package func close() async { for task in tasks { task.cancel() } }
+    package func close() async { storeMonitorTask.cancel() }
 }
 
 /// The running ``BackupsCapability``, for code that does not know its `Main`.

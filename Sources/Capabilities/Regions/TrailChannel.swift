@@ -71,10 +71,7 @@ extension ReplicasCapability: RegionSharingSource {
 
     private func accountsAndRules(sharedWith region: String) throws -> RegionSharing {
         let store = node.store
-        var sharing = RegionSharing(
-            region: region,
-            canAnswer: try min(store.replicas.level(ofRegion: region) ?? .v0_1, store.level()) >= .v0_13,
-            promotedAt: try promotionTime(from: region))
+        var sharing = RegionSharing(region: region, promotedAt: try promotionTime(from: region))
         if let home = try store.sharedAccounts.home(), home.includes(region) {
             let accounts =
                 home.region == store.scope.region || home.isTakenOver

@@ -56,11 +56,6 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
         let cursor = input.cursor
         let (waitSeconds, extendedWaitSeconds) = (input.waitSeconds, input.extendedWaitSeconds)
         return try call.whenCurrent().flatMap { call throws(APIError) in
-            guard try call.store.runQuery({ try $0.level() }) >= .v0_9 else {
-                throw APIError(
-                    .unknownOperation,
-                    "WatchSecrets works once every node of the cluster runs release 0.9 or later. Poll until then.")
-            }
             _ = try call.watchPermissions()
             let history = try call.store.runQuery(LogHistory.currentID)
             let cursorCodec = WatchCursorCodec(of: call.account, history: history, call.services.pageTokens)

@@ -15,6 +15,7 @@ package struct RotationTest {
     package init(of secret: String, function: String?, client: APIClient) async throws {
         self.client = client
         self.secret = secret
+        // Without `WhileFailing`, a node of release 0.13.0 refuses to check a stalled rotation.
         let members = ["SecretId": secret, "FunctionName": function, "WhileFailing": "Check"]
         version = try await client.callConclave("TestRotation", members)["VersionId"]?.text
     }

@@ -109,6 +109,7 @@ struct RunnerLoop: Sendable {
             json.member("ReceiptId", receiptID)
             json.member("MaxResults", Int64(count))
             json.member("WaitSeconds", Self.longPollSeconds)
+            // Nodes of release 0.13.0 read both flags, and later ones only the second.
             json.member("SupportsRevisions", true)
             json.member("SupportsLoginShapes", true)
             json.member("Runner", cluster.settings.sessionName)

@@ -23,11 +23,8 @@ extension Trail {
     ///   compression waits for a trusted time.
     /// - Parameter ageStart: Maps a clock reading to the time from which a file's age counts.
     package func compressClosedFiles(
-        with compression: TrailCompression, isTimeTrusted: (Int64) -> Bool = { _ in true },
-        ageStart: (Int64) -> Int64 = { $0 }
-    )
-        throws
-    {
+        isTimeTrusted: (Int64) -> Bool = { _ in true }, ageStart: (Int64) -> Int64 = { $0 }
+    ) throws {
         for file in try directory.files(through: head.count).dropLast()
         where directory.compressedByteCount(of: file) == nil {
             let now = clock()
@@ -36,7 +33,7 @@ extension Trail {
             let latestRecord = try directory.content(of: file).withFrames {
                 $0.filter { $0.time > now && $0.hasValidChainHash(directory.key) }.map(\.time).max()
             }
-            try directory.compressFile(file, with: compression, at: max(ageStart(now), latestRecord ?? now))
+            try directory.compressFile(file, at: max(ageStart(now), latestRecord ?? now))
         }
     }
 

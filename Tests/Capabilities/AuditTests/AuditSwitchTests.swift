@@ -33,12 +33,9 @@ struct AuditSwitchTests {
     func lease() {
         let recording = RecordingState(isForcedOn: false)
         #expect(recording.isRecordingCalls && !recording.isOn)
-        recording.beginLease()
-        #expect(recording.isRecordingCalls)
         recording.switchOff(confirmedAfter: .now)
         #expect(!recording.isRecordingCalls && !recording.isOn)
         recording.switchOn()
-        recording.beginLease()
         #expect(recording.isRecordingCalls && recording.isOn)
     }
 

@@ -1,3 +1,5 @@
+import ByteCodec
+import CZlib
 import Foundation
 import Logging
 import NIOCore
@@ -119,12 +121,33 @@ struct AuditTests {
         #expect(fields[.detail] == text && fields[.action] == "next")
     }
 
+    /// The trail itself writes only zstd.
+    private func compress(_ plain: [UInt8], as packing: TrailCompression) throws -> [UInt8] {
+        if packing == .zstd { return try #require(plain.withUnsafeBytes { TrailCompression.compress($0) }) }
+        var length = compressBound(uLong(plain.count))
+        var stream = [UInt8](repeating: 0, count: Int(length))
+        let status = compress2(&stream, &length, plain, uLong(plain.count), Z_BEST_SPEED)
+        try #require(status == Z_OK)
+        return Array(stream.prefix(Int(length)))
+    }
+
+    /// Compresses the first file as releases before 0.8.0 stored it.
+    private func packWithZlib(_ trail: Trail) throws {
+        let file = try trail.directory.files(through: trail.head.count)[0]
+        let content = try trail.directory.content(of: file)
+        let stream = try compress(Array(content.bytes.prefix(content.usedByteCount)), as: .zlib)
+        let summary = FileSummary(of: content, compressedByteCount: Int64(stream.count), at: 0, key)
+        var bytes = Array("conclave-packed1".utf8)
+        bytes.write(field: summary.encode(for: file, key), length: .uint32)
+        try trail.directory.put(bytes + stream, as: "packed", first: file.firstRecord)
+    }
+
     @Test(
         "unpacking returns everything up to the first damage or the size limit",
         arguments: [TrailCompression.zlib, .zstd])
     func streams(packing: TrailCompression) throws {
         let plain = Array((0..<100_000).map { "record \($0 * 7_919 % 100_003)" }.joined().utf8)
-        let stream = try #require(plain.withUnsafeBytes { packing.compress($0) })
+        let stream = try compress(plain, as: packing)
         #expect(packing.decompress(stream, byteCountMax: plain.count).elementsEqual(plain) == true)
         #expect(packing.decompress(stream, byteCountMax: 1_000) == Array(plain.prefix(1_000)))
         #expect(
@@ -154,9 +177,10 @@ struct AuditTests {
         var long = record
         long.fields.add(.detail, String(repeating: "x", count: 400_000))
         for written in (0..<12).map({ _ in trail.append(long, on: loop) }) { #expect(try written.wait()) }
-        try trail.compressClosedFiles(with: packing, isTimeTrusted: { _ in false })
+        try trail.compressClosedFiles(isTimeTrusted: { _ in false })
         #expect(!FileManager.default.fileExists(atPath: path + "/0000000000000001.packed"))
-        try trail.compressClosedFiles(with: packing)
+        if packing == .zlib { try packWithZlib(trail) }
+        try trail.compressClosedFiles()
         try trail.preallocateSpares()
         let magic = packing == .zlib ? "conclave-packed1" : "conclave-packed2"
         #expect(

@@ -1,5 +1,4 @@
 import ArgumentParser
-import Foundation
 import Testing
 
 @testable import Audit
@@ -31,13 +30,6 @@ import Testing
         Set(Self.records.enumerated().filter { query.matches($0.element) }.map(\.offset))
     }
 
-    /// The query as a node before release 0.11.0 decodes it.
-    private func withoutAlternatives(_ query: AuditQuery) throws -> AuditQuery {
-        var json = try #require(try JSONSerialization.jsonObject(with: JSONEncoder().encode(query)) as? [String: Any])
-        json["alternatives"] = nil
-        return try JSONDecoder().decode(AuditQuery.self, from: JSONSerialization.data(withJSONObject: json))
-    }
-
     @Test(arguments: [
         ("--secret", "a/1", "b/"), ("--secret", "arn:aws:secretsmanager:r:111111111111:secret:a/1-AbCdEf", "b/1"),
         ("--action", "iam:Get", "kms:P*"), ("--outcome", "ok", "denied"), ("--account", accounts[0], accounts[1]),
@@ -48,9 +40,6 @@ import Testing
         #expect(!singles.contains([]))
         let both = try query([option, first, option, second])
         #expect(matches(both) == singles[0].union(singles[1]))
-        let onOldNode = matches(try withoutAlternatives(both))
-        // `secret usage` cannot check the callers of a tally again.
-        #expect(option == "--principal" ? onOldNode == matches(both) : onOldNode.isSuperset(of: matches(both)))
     }
 
     @Test func differentFiltersIntersect() throws {

@@ -87,7 +87,7 @@ final class TrailCopyTests {
         try fetch(
             copy, from: ChainReader(directory: original, firstRecord: 1, head: try #require(try first.head(at: 3))))
         let source = try write(2, after: first.head)
-        try original.compressFile(TrailFile(firstRecord: 1, lastRecord: 5), with: .zstd, at: 77)
+        try original.compressFile(TrailFile(firstRecord: 1, lastRecord: 5), at: 77)
         #expect(try fetch(copy, from: source).map(\.isCompressed) == [true, false])
         #expect(try copy.directory.summary(of: TrailFile(firstRecord: 1, lastRecord: 5))?.compressedAt == 77)
         #expect(try numbers(in: copy) == Array(1...7) && findings(in: copy, anchor: first.head) == [])

@@ -63,13 +63,12 @@ struct KeyFormatTests {
         #expect(hex(KeyAlias.key("a", of: .nobody).bytes) == "02\(accountHex)61")
     }
 
-    @Test func `a signing key has a stable encoding, and needs level 11`() throws {
+    @Test func `a signing key has a stable encoding`() throws {
         let key = KeyRecord(id: id, spec: .p256, createdAt: time, policy: "p")
         let command = ChangeKeys(
             basis: AuthorizationRevision(account: .nobody, revision: 5),
             changes: [.key(key), .signingMaterial(id, wrapped: [0xEE])])
         try check(.changeKeys(command), "02 01 02 04 \(idHex) \(timeHex) 0170 01 00 00 00 00 08 \(idHex) 01ee")
-        #expect(command.level == .v0_12)
         #expect(id.signingReference == "kms-signing/000000000000/00000000-0000-0000-0000-0000000000ab")
         #expect(KeyID(signingReference: id.signingReference) == id)
         #expect(

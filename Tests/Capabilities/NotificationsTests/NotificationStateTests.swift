@@ -87,7 +87,6 @@ struct NotificationStateTests {
             var bytes: [UInt8] = []
             command.write(to: &bytes)
             #expect(bytes == expected)
-            #expect(command.level == (command == setManagedBy ? .v0_11 : .v0_10))
             let decoded = try ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in
                 try NotificationCommand(tag: Int(try reader.number(UInt8.self)), from: &reader)
             }

@@ -88,7 +88,6 @@ struct ParameterFormatTests {
         for command in all {
             let encoded = Mutation.fixed(.parameters(command)).encode()
             #expect(try Mutation(decoding: encoded.span.bytes).command == .parameters(command))
-            #expect(command.level == (command == all.last ? .v0_10 : .v0_9))
         }
         let guardedDeletion = ParameterCommand.delete([id], expectingNoKey: [id])
         let parts: [[UInt8]] = [[36, 10, 1], idBytes, [1], idBytes]

@@ -63,8 +63,6 @@ struct ParameterRuleTests {
         let key = KeyGeneration(key: KeyID(account: ids[1].account, uuidValue: 1), number: 0)
         try fixture.write("a")
         try fixture.write("b") { $0.value = .underKMSKey(reference: key.reference, blob: [1]) }
-        #expect(ParameterCommand.delete(ids).level == .v0_9)
-        #expect(ParameterCommand.delete(ids, expectingNoKey: ids).level == .v0_11)
         #expect(try fixture.change(.delete(ids, expectingNoKey: ids)) == .failed(.accessChanged))
         #expect(try fixture.change(.delete(ids, expectingNoKey: [ids[0]])) == .answered(.deleted([.string, .string])))
     }

@@ -223,7 +223,7 @@ struct RotationTests {
 
         var bytes: [UInt8] = []
         FunctionCommand.resumeAllRotations.write(to: &bytes)
-        #expect(bytes.dropFirst() == [9] && Command.function(.resumeAllRotations).level == .v0_9)
+        #expect(bytes.dropFirst() == [9])
     }
 
     @Test func `a check is encoded after its rotation`() throws {
@@ -233,7 +233,7 @@ struct RotationTests {
         command.write(check)
         expected.write("f")
         expected.write(VersionID("first"))
-        #expect(command == expected && Command.rotation(.of("s"), check).level == .v0_9)
+        #expect(command == expected)
 
         try apply(.rotate(function: Self.function, nil, .now(token: VersionID("t"))))
         try apply(.cancel)
@@ -256,7 +256,7 @@ struct RotationTests {
     @Test func `a login status is encoded after its rotation`() throws {
         var command: [UInt8] = []
         command.write(RotationCommand.checkLogin)
-        #expect(command == [8] && Command.rotation(.of("s"), .checkLogin).level == .v0_10)
+        #expect(command == [8])
 
         var rotation = try report().rotation
         var expected: [UInt8] = []

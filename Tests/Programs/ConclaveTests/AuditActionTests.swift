@@ -18,9 +18,4 @@ struct AuditActionTests {
             setting.typoHint(about: "PromoteRegoin")
                 == "'PromoteRegoin' is not an action that Conclave knows. Did you mean PromoteRegion?")
     }
-
-    @Test func `there is no hint if an older node supplies only its operations`() throws {
-        let json = Data(#"{"isOff":false,"actions":["GetSecretValue"]}"#.utf8)
-        #expect(try JSONDecoder().decode(TrailSetting.self, from: json).typoHint(about: "PromoteRegion") == nil)
-    }
 }

@@ -108,8 +108,11 @@ extension FuzzTarget {
 
     private static var trailFiles: [[UInt8]] {
         let plain = trailFile(of: [record, record, record])
-        return [record, plain]
-            + [TrailCompression.zlib, .zstd].compactMap { packing in plain.withUnsafeBytes { packing.compress($0) } }
+        // A zlib header and one stored block (RFC 1951, 3.2.4).
+        let (low, high) = (UInt8(plain.count & 0xFF), UInt8(plain.count >> 8))
+        let zlib: [UInt8] = [0x78, 0x01, 0x01, low, high, ~low, ~high] + plain
+        let zstd = plain.withUnsafeBytes { TrailCompression.compress($0) }
+        return [record, plain, zlib, zstd ?? []]
     }
 
     static let auditFiles = FuzzTarget("audit-files", seeds: trailFiles) { input in

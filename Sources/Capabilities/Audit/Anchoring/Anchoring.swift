@@ -55,10 +55,8 @@ struct Anchoring: Sendable {
     mutating func synchronize(survivingCount: UInt64?) async throws -> (loss: ClosedRange<UInt64>?, hasMore: Bool) {
         let localNodeID = clusterMember.node.id
         let receipts = trail.receipts.take()
-        if clusterMember.node.board.featureLevel >= .v0_8 {
-            let keys = receipts.map { PendingAuditRecords.Key(node: localNodeID, requestID: $0) }
-            clearableKeys.insert(keys, trailLength: trail.head.count)
-        }
+        let keys = receipts.map { PendingAuditRecords.Key(node: localNodeID, requestID: $0) }
+        clearableKeys.insert(keys, trailLength: trail.head.count)
         // The leader also writes the pending records of permanently removed nodes.
         let removedNodes =
             clusterMember.node.board.facts.role == .leader

@@ -26,14 +26,13 @@ package struct AuditClient: ClusterTrails {
 
     private let transport: Transport
     let overview: AuditOverview
-    /// Nil if the node runs release 0.8.0.
-    let trailSetting: TrailSetting?
+    let trailSetting: TrailSetting
     /// The trails that a search reads, by ``ChainID/key``.
     var trailKeys: [UInt64]
 
     /// Connects over the admin socket, and records the command in the audit trail.
     init(socket node: AdminClient, command: String) async throws {
-        let setting = try? node.send(GetTrailSettingRequest())
+        let setting = try node.send(GetTrailSettingRequest())
         let overview = try await runBlocking { try node.send(GetAuditOverviewRequest(command: command)) }
         self.init(.socket(node), overview, setting)
     }
@@ -46,18 +45,18 @@ package struct AuditClient: ClusterTrails {
         self.init(.inProcess(node), overview, try TrailSetting(on: node))
     }
 
-    private init(_ transport: Transport, _ overview: AuditOverview, _ trailSetting: TrailSetting?) {
+    private init(_ transport: Transport, _ overview: AuditOverview, _ trailSetting: TrailSetting) {
         self.transport = transport
         self.overview = overview
         self.trailSetting = trailSetting
-        trailKeys = overview.trails
+        trailKeys = overview.searched
     }
 
     package func chainKeys() -> [UInt64] { trailKeys }
     var activeNodes: [AuditOverview.Member] { overview.members.filter { !$0.isRemoved } }
 
     func send<Value: Codable>(_ nodeID: UInt64, _ request: TrailRequest) async throws -> Value {
-        let request = ReadTrailRequest(node: nodeID, request: request, takesCopies: true)
+        let request = ReadTrailRequest(node: nodeID, request: request)
         let json =
             switch transport {
             case .inProcess(let node): try await request.answer(on: node)
@@ -71,19 +70,18 @@ package struct AuditClient: ClusterTrails {
         try await send(node, .search(query, from: start, limit: limit))
     }
 
-    /// Returns the other regions whose records may belong in the answer. A node before release 0.13.0 reports none.
+    /// Returns the other regions whose records may belong in the answer.
     func regionGaps(for question: RegionGapQuery) async throws -> [RegionGap] {
         switch transport {
         case .inProcess(let node): return try await RegionGapFinder(node: node, client: self, question: question).gaps()
         case .socket(let node):
-            guard overview.findsRegionGaps == true else { return [] }
             return try await runBlocking { try node.send(FindRegionGapsRequest(question: question)) }
         }
     }
 
     /// Notices to include in the first page of each response.
     var notices: [String] {
-        trailSetting?.isOff == true
+        trailSetting.isOff
             ? ["The audit trail is off, so new calls are not recorded; 'conclave audit enable' on a node starts it."]
             : []
     }

@@ -94,7 +94,7 @@ struct AuditFilter: ParsableArguments {
 }
 
 extension [String] {
-    /// The values that differ from the first. Nil if there are none, since nodes before release 0.11.0 refuse a list.
+    /// The values that differ from the first. Nil if there are none.
     var furtherValues: [String]? {
         let others = filter { $0 != first }
         return others.isEmpty ? nil : others

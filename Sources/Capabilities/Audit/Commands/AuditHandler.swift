@@ -69,7 +69,7 @@ struct AuditHandler: ClusterTrails {
         }
         return AuditOverview(
             region: store.scope.region, members: members, isCurrent: isCurrent, copies: copies,
-            searched: try chainKeys(), countsKmsReads: try store.level() >= .v0_12, findsRegionGaps: true)
+            searched: try chainKeys())
     }
 }
 

@@ -27,7 +27,7 @@ extension AuditCommands {
             let socket = AdminClient(directory: try DataDirectory(flag: node.dataDir))
             let scope = try socket.send(BeginAuditRepairRequest())
             let client = try await AuditClient(socket: socket, command: "repair")
-            let copies = (client.overview.copies ?? []).filter { $0.holder == scope.node }.map(\.chain)
+            let copies = client.overview.copies.filter { $0.holder == scope.node }.map(\.chain)
             var run = RepairRun(socket: socket, client: client, node: scope.node, confirmation: confirmation)
             let progress = ProgressLine("Checking and repairing the audit files")
             defer { progress.end() }
@@ -130,7 +130,7 @@ private struct RepairRun {
         for loss in verification.unresolvedLosses(client.overview.anchor(of: node).losses) {
             // The node has reused the lost records' numbers for new records, so the lost ones can exist only in a
             // copy's branch.
-            let copy = client.overview.copies?.first { copy in
+            let copy = client.overview.copies.first { copy in
                 copy.chain.node == node && copy.chain.branch != nil && copy.first <= loss.lowerBound
                     && copy.head.count >= loss.upperBound
             }

@@ -58,7 +58,7 @@ struct ListSecretSummariesRequest: AdminRequest {
     }
 }
 
-/// Lists the parameters whose paths have the prefix. Since release 0.12.0.
+/// Lists the parameters whose paths have the prefix.
 struct ListParameterSummariesRequest: AdminRequest {
     let prefix: String
 
@@ -83,9 +83,8 @@ struct ListParameterSummariesRequest: AdminRequest {
 struct ReadTrailRequest: AdminRequest {
     let node: UInt64
     let request: TrailRequest
-    /// Allows reading from other nodes' copies of that trail. Commands of release 0.8.0 omit it and get no records from
-    /// copies, since they would not report gaps in them.
-    let takesCopies: Bool?
+    /// Only sent: without it, a node of release 0.13.0 does not read other nodes' copies of the trail.
+    var takesCopies = true
 
     enum CodingKeys: String, CodingKey { case node, request = "_1", takesCopies }
 
@@ -95,15 +94,11 @@ struct ReadTrailRequest: AdminRequest {
 
     /// - Returns: The JSON of a ``TrailAnswer``, whose type of value depends on ``request``.
     func answer(on localNode: NodeContext) async throws -> SecretBytes {
-        let handler = try localNode.auditHandler
-        let json =
-            takesCopies == true
-            ? try await handler.sendUsingCopies(node, request) : try await handler.send(node, request)
+        let json = try await localNode.auditHandler.sendUsingCopies(node, request)
         return json.withUnsafeBytes { SecretBytes(copying: $0) }
     }
 }
 
-/// Only for a node whose ``AuditOverview/findsRegionGaps`` is true.
 struct FindRegionGapsRequest: AdminRequest {
     let question: RegionGapQuery
 

@@ -116,7 +116,7 @@ private struct TrailReport: Codable {
     init(_ member: AuditOverview.Member, _ client: AuditClient) async {
         node = member.id
         anchoredRecords = member.anchor.head.count
-        for storedChain in client.overview.copies ?? [] where storedChain.chain.node == node {
+        for storedChain in client.overview.copies where storedChain.chain.node == node {
             copies.append(await CopyReport(storedChain, client))
         }
         let lastCopiedRecord = copies.filter { !$0.lostByNode }.compactMap(\.lastRecord).max() ?? 0

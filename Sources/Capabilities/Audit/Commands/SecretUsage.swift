@@ -73,7 +73,6 @@ package struct SecretUsage: AsyncParsableCommand {
         var hasPattern = false
         for text in secret.isEmpty ? [nil] : secret.map(Optional.some) {
             let pattern = text.map { NameSelection($0).patternText }
-            // A node of release 0.11.0 refuses the members that only a review needs.
             let query = GetSecretUsage(
                 secret: pattern, days: days, principal: principal.first, principals: principal.furtherValues,
                 since: bounds?.since, until: bounds?.until, includeDeleted: isReview ? true : nil)

@@ -63,7 +63,7 @@ struct TrailAnswer<Value: Codable>: Codable {
     static func value(in json: Data) throws -> Value {
         let answer = try? JSONDecoder().decode(Self.self, from: json)
         guard let value = answer?.value else {
-            throw CommandFailure(answer?.error ?? "its release has no audit trail")
+            throw CommandFailure(answer?.error ?? "its answer cannot be read")
         }
         return value
     }

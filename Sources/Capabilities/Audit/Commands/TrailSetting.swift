@@ -10,15 +10,15 @@ struct TrailSetting: Codable, Sendable {
     let isOff: Bool
     /// The names of the API's operations, as they appear in records.
     let actions: [String]
-    /// The names of operator commands and system events. Nil if the node runs an older release.
-    let otherActions: [String]?
+    /// The names of operator commands and system events.
+    let otherActions: [String]
 
     /// Distinguishes a mistyped action from one that has no records. Only a hint: a search accepts any action name.
     ///
     /// - Returns: A hint with similar names; nil if `text` is a known name or a pattern, or if the node did not supply
     ///   all names.
     func typoHint(about text: String) -> String? {
-        guard !actions.isEmpty, let otherActions else { return nil }
+        guard !actions.isEmpty else { return nil }
         let action = ActionName(text)
         let knownActions = actions + otherActions
         guard !TextPattern.hasWildcard(action.name),

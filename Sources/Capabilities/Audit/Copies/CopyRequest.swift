@@ -4,8 +4,7 @@ internal import CommandLine
 internal import FoundationEssentials
 internal import NIOCore
 
-/// A request between nodes about the audit chains that they hold, available from level `v0_9`. It is sent as JSON, so
-/// members may only be added.
+/// A request between nodes about the audit chains that they hold. It is sent as JSON, so members may only be added.
 enum CopyRequest: Codable, Sendable {
     /// Returns the receiver's ``StoredChain``s: its own trail and the copies that it stores.
     case holdings
@@ -19,10 +18,10 @@ enum CopyRequest: Codable, Sendable {
     /// Tells the receiver to copy now, because node `leaving` is about to stop or be removed. Returns true when the
     /// attempt ends, even if it failed.
     case catchUp(leaving: UInt64)
-    /// Returns the receiver's ``ForwardedPositions``. Nodes before release 0.12.0 answer with an error.
+    /// Returns the receiver's ``ForwardedPositions``.
     case forwardedPositions
     /// Sends the question over the receiver's link to the region, and returns its ``TrailQuestion/Answer``. A node
-    /// without that link answers with an error. Since level `v0_13`.
+    /// without that link answers with an error.
     case askRegion(String, TrailQuestion)
 
     var timeoutSeconds: Int64 {

@@ -15,7 +15,7 @@ extension TrailCopier {
 
     func runFetchLoop() async {
         repeat {
-            guard isCopyingSupported, retention.copyByteCount != 0 else { continue }
+            guard retention.copyByteCount != 0 else { continue }
             for node in nodesToCopy { _ = scheduleRound(for: node) }
         } while (try? await Task.sleep(for: .seconds(1))) != nil
     }

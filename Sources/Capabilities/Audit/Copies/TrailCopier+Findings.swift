@@ -44,7 +44,7 @@ extension TrailCopier {
     /// Returns how long the awaited records have lacked copies. Once they have enough, starts timing the current head.
     private func updateCopyLag() -> Swift.Duration {
         let count = trail?.head.count ?? 0
-        let copiedRecordCount = isCopyingSupported ? copiedCount : .max
+        let copiedRecordCount = copiedCount
         return state.withLock { state in
             if copiedRecordCount >= state.awaitingConfirmation.count { state.awaitingConfirmation = (count, .now) }
             return .now - state.awaitingConfirmation.since

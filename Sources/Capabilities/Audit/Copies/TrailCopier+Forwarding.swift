@@ -57,7 +57,7 @@ extension TrailCopier {
         let copiesByChain = Dictionary(grouping: knownChains.filter { !$0.isOriginal }, by: \.chain)
         let backlogs: [Backlog] = copiesByChain.compactMap { chain, copies in
             let position = positions[chain.key]
-            // A member without a position runs an older release, and each restart would repeat its whole trail.
+            // Without a member's position, each restart would repeat its whole trail.
             let isSilent =
                 position != nil && forwarding.silentSince[chain.node].map { .now - $0 > Self.takeoverDelay } == true
             guard chain.branch != nil || removedNodes.contains(chain.node) || isSilent,
@@ -115,7 +115,7 @@ extension TrailCopier {
         var silentNodes: [UInt64] = []
         for (node, task) in tasks {
             do { answers[node] = try await task.value } catch {
-                // Any other error comes from a running node of an older release.
+                // Any other error comes from a running node, which forwards its own records.
                 if error is NodeUnreachable { silentNodes.append(node) }
             }
         }

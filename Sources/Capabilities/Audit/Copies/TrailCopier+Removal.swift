@@ -17,12 +17,6 @@ extension TrailCopier {
         guard remainingNodes.count == peers.count, !remainingNodes.isEmpty else { return [] }
         // Commits the latest anchors, by which the warnings count records.
         await clusterMember.stateHandle.waitUntilVisibleOrStalled()
-        guard isCopyingSupported else {
-            let count = try anchor(of: node).count
-            let text =
-                "The audit trail of node \(node), at least \(count) records, has no copy: copying begins when the upgrade is finished."
-            return count == 0 ? [] : ["\(text) Keep its data directory."]
-        }
         let chainsBefore = await refreshKnownChains()
         let isReachable = node == localNodeID || state.withLock { $0.chainsByNode[node] != nil }
         let didCatchUp = await withTaskGroup(of: Bool.self) { group in

@@ -98,8 +98,6 @@ package final class TrailCopier: Sendable {
     }
 
     var localNodeID: UInt64 { clusterMember.node.id.raw }
-    /// Whether the cluster's level supports copying. Nodes of earlier releases do not understand ``CopyRequest``.
-    var isCopyingSupported: Bool { clusterMember.node.board.featureLevel >= .v0_9 }
 
     /// Returns the other active members of the cluster.
     func peers() throws -> [UInt64] {
@@ -123,7 +121,7 @@ package final class TrailCopier: Sendable {
             return state.tasks + state.fetchRounds.values.map(\.task)
         }
         for task in tasks { task.cancel() }
-        guard isCopyingSupported, uncopiedCount > 0 else { return }
+        guard uncopiedCount > 0 else { return }
         await withTaskGroup { group in
             for peer in peersToAsk {
                 group.addTask {
@@ -152,8 +150,7 @@ package final class TrailCopier: Sendable {
     @discardableResult
     func refreshKnownChains(unlessWithin age: Swift.Duration = .zero) async -> [StoredChain] {
         let start = ContinuousClock.now
-        guard isCopyingSupported,
-            age == .zero || state.withLock({ $0.lastPoll.map { start - $0.until >= age } ?? true })
+        guard age == .zero || state.withLock({ $0.lastPoll.map { start - $0.until >= age } ?? true })
         else { return knownChains }
         let answers = await withTaskGroup(of: (UInt64, [StoredChain]?).self) { group in
             for node in peersToAsk + [localNodeID] {
@@ -189,7 +186,7 @@ package final class TrailCopier: Sendable {
     func send(_ copyRequest: CopyRequest, to node: UInt64, timeoutSeconds: Int64? = nil) async throws -> ByteBuffer {
         if node == localNodeID { return await answer(copyRequest) }
         let body = ByteBuffer(bytes: try JSONEncoder().encode(copyRequest))
-        guard isCopyingSupported,
+        guard
             let answer = try? await clusterMember.queryAuditCopies(
                 NodeID(node), body, timeoutSeconds: timeoutSeconds ?? copyRequest.timeoutSeconds)
         else {

@@ -26,7 +26,6 @@ struct GetAuditCost: TrailAdminQuery {
     static let command = "cost"
 
     var nextToken: String?
-    var hasPeriod: Bool { false }
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
         var cursor = try nextToken.map(TallyCursor.init) ?? TallyCursor(since: .min, client)

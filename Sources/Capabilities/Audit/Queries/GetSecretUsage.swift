@@ -59,7 +59,6 @@ struct GetSecretUsage: TrailAdminQuery {
     /// If true, it is no error that nothing matches now, since the reads may be of deleted secrets.
     var includeDeleted: Bool?
     var nextToken: String?
-    var hasPeriod: Bool { true }
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
         guard (1...Self.daysMax).contains(days ?? 30) else {
@@ -79,12 +78,7 @@ struct GetSecretUsage: TrailAdminQuery {
                 query: try readsQuery(of: secret.map(RegionGapQuery.inAnyRegion), by: callers), names: [secret ?? "*"])
             (question.query.since, question.query.until) = (cursor.since, cursor.until ?? .max)
             try await page.gaps.addRegions(for: question, of: client, for: viewer)
-            // With `--unused`, a client before release 0.13.0 drops the interruptions, but prints the notes.
             page.gaps.notes += page.gaps.regions?.map(\.sentence) ?? []
-            if selection.isForParameters, client.overview.countsKmsReads != true {
-                page.gaps.interruptions?.append(
-                    "Until 'conclave cluster upgrade' has run, some nodes may not count the reads through KMS.")
-            }
         }
         if cursor.secrets != nil {
             page.secrets = try await cursor.nextSecretsPage(
@@ -123,7 +117,6 @@ struct GetSecretUsage: TrailAdminQuery {
     private func readsQuery(of secret: String?, by callers: [String]) throws -> AuditQuery {
         let selection = ValueSelection(secret ?? "*")
         var query = AuditQuery()
-        // Each caller is one clause, so nodes of earlier releases apply the filter to their tallies too.
         try query.require(anyOf: callers) { try $0.require(caller: PrincipalName($1)) }
         query.require(AuditOutcome.ok.rawValue, in: .outcome)
         guard selection.isForParameters else {

@@ -101,11 +101,9 @@ package struct SearchAuditRecords: TrailAdminQuery {
     var includeInterruptions: Bool?
     /// If set, the search only counts matches, in intervals of this length that start at ``since``.
     var intervalSeconds: Int?
-    /// What the caller's report is about. It filters no record, and only decides which other regions are a gap. Nodes
-    /// before release 0.13.0 refuse it.
+    /// What the caller's report is about. It filters no record, and only decides which other regions are a gap.
     var subject: Subject?
     var nextToken: String?
-    var hasPeriod: Bool { (since ?? until) != nil && order != .follow }
 
     package init(principal: String?, secret: String?, action: String?, outcome: String?, requestId: String?) {
         self.principal = principal
@@ -119,7 +117,7 @@ package struct SearchAuditRecords: TrailAdminQuery {
         let order = order ?? .newest
         let limit = limit ?? 100
         try validate(limit: limit, order: order)
-        var query = try makeQuery(knownActions: client.trailSetting?.actions ?? [], for: viewer)
+        var query = try makeQuery(knownActions: client.trailSetting.actions, for: viewer)
         if let account = viewer.onlyAccount { query.require(account.description, in: .account) }
         var cursor = try nextToken.map(Cursor.init) ?? Cursor(since: query.since, until: query.until)
         // Intervals need a start time, which a token from a search without `since` does not have.
@@ -160,13 +158,13 @@ package struct SearchAuditRecords: TrailAdminQuery {
         await fill(&page, from: &search, query, limit: limit, for: viewer, in: client.overview.region)
 
         if nextToken == nil, page.records.isEmpty || actions != nil {
-            page.gaps.notes += try Self.values(action, actions).compactMap { client.trailSetting?.typoHint(about: $0) }
+            page.gaps.notes += try Self.values(action, actions).compactMap { client.trailSetting.typoHint(about: $0) }
         }
         page.gaps.add(search, for: viewer)
-        if nextToken == nil { page.gaps.checkedRegions = client.overview.findsRegionGaps }
+        if nextToken == nil { page.gaps.checkedRegions = true }
         // A request is answered in one region only.
         if nextToken == nil, query.request == nil || page.records.isEmpty {
-            let question = try regionGapQuery(during: query, knownActions: client.trailSetting?.actions ?? [], viewer)
+            let question = try regionGapQuery(during: query, knownActions: client.trailSetting.actions, viewer)
             try await page.gaps.addRegions(for: question, of: client, for: viewer)
         }
         // A search for the newest records meets the start of the trail only on its last page.
@@ -216,8 +214,8 @@ package struct SearchAuditRecords: TrailAdminQuery {
             var event = CloudTrailEvent(entry, region: region)
             event.viewerAccount = viewer.onlyAccount?.description
             let fields = event.visibleFields
-            // This also applies the filters that a node of an earlier release ignores.
-            guard query.matches(fields), query.matches(requestID: entry.record.requestID) else { continue }
+            // A filter must not match a field that the viewer cannot see.
+            guard query.matches(fields) else { continue }
             lastEvent = event
             recordCount += 1
             if hideConsoleLookups == true, fields.isConsoleLookup {

@@ -13,7 +13,6 @@ protocol TrailAdminQuery: AdminQuery where Answer: TrailPage {
     /// The command name that is audited when the query runs over the admin socket.
     static var command: String { get }
     var nextToken: String? { get }
-    var hasPeriod: Bool { get }
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer
 }
@@ -42,14 +41,8 @@ package struct TrailReader {
     }
 
     func run<Query: TrailAdminQuery>(_ query: Query) async throws -> Query.Answer {
-        var page =
-            if let client { try await query.answer(for: .operator, from: client) } else {
-                try await transport.send(query)
-            }
-        if query.nextToken == nil, query.hasPeriod, page.gaps.checkedRegions != true {
-            page.gaps.add(await transport.pairedRegions().map { RegionGap($0, .ownEarlierRelease) })
-        }
-        return page
+        if let client { return try await query.answer(for: .operator, from: client) }
+        return try await transport.send(query)
     }
 
     /// Prints a page's gaps to standard error, skipping those that were already reported.
@@ -95,11 +88,11 @@ package struct TrailGaps: Codable, Sendable {
     /// Notes for the user, as complete sentences.
     var notes: [String] = []
     /// Sentences about the times in which calls were not recorded; nil if they were not checked. It also has those of
-    /// ``regions``, which clients before release 0.13.0 do not read.
+    /// ``regions``.
     var interruptions: [String]?
     /// The other regions whose records are not included; nil if there are none.
     private(set) var regions: [RegionGap]?
-    /// True on a first page, unless the node runs a release before 0.13.0, which ignores other regions.
+    /// True on a first page. Without it, clients of release 0.13.0 report every paired region as a gap.
     var checkedRegions: Bool?
 
     package var hasMissingRecords: Bool { !missing.isEmpty || interruptions?.isEmpty == false || regions != nil }
@@ -134,13 +127,13 @@ package struct TrailGaps: Codable, Sendable {
         var question = question
         question.viewerAccount = viewer.onlyAccount?.description
         let gaps = try await client.regionGaps(for: question)
-        checkedRegions = client.overview.findsRegionGaps
+        checkedRegions = true
         let namesItems = question.names.map { $0 != ["*"] } ?? false
         let isIncomplete = question.hasPeriod || namesItems && gaps.contains(where: \.hasStoodIn)
         if isIncomplete { add(gaps) } else { notes += gaps.map(\.sentence) }
     }
 
-    fileprivate mutating func add(_ gaps: [RegionGap]) {
+    private mutating func add(_ gaps: [RegionGap]) {
         guard !gaps.isEmpty else { return }
         regions = gaps
         interruptions = (interruptions ?? []) + gaps.map(\.sentence)

@@ -85,7 +85,7 @@ extension TrailReach {
         among members: [AuditOverview.Member]
     ) -> Gap? {
         func gap(until end: Int64, _ cause: Gap.Cause) -> Gap {
-            Gap(node: member.id, start: min(member.addedAt ?? .min, end), end: end, cause: cause)
+            Gap(node: member.id, start: min(member.addedAt, end), end: end, cause: cause)
         }
         if let removedAt = member.removedAt {
             // A restore removes all nodes and adds its own in one step.
@@ -96,7 +96,7 @@ extension TrailReach {
         }
         guard let oldest else { return nil }
         if oldest.head.count > 1 { return gap(until: oldest.record.time, .pruned) }
-        guard let addedAt = member.addedAt, oldest.record.time > addedAt + startupMilliseconds else { return nil }
+        guard oldest.record.time > member.addedAt + startupMilliseconds else { return nil }
         return gap(until: oldest.record.time, .notRecorded)
     }
 }
@@ -117,7 +117,7 @@ extension ClusterTrails {
 
 extension AuditClient {
     /// Call this after reading, since retention may delete records meanwhile.
-    func reach() async -> TrailReach { await TrailReach(of: overview.members, keys: overview.trails, in: self) }
+    func reach() async -> TrailReach { await TrailReach(of: overview.members, keys: overview.searched, in: self) }
 }
 
 extension AuditOverview.Member {

@@ -43,7 +43,7 @@ package struct TrailScanner {
     mutating func readPage(_ query: AuditQuery, from positions: Positions?, _ visit: (AuditEntry) -> Bool)
         async throws -> Positions?
     {
-        client.trailKeys = positions?.keys.sorted() ?? client.overview.trails
+        client.trailKeys = positions?.keys.sorted() ?? client.overview.searched
         var search = try ClusterSearch(query, in: client, from: positions ?? [:], pageSize: SearchAuditRecords.limitMax)
         let deadline = ContinuousClock.now + Self.pageTimeLimit
         for _ in 0..<Self.pageRecordCountMax {
@@ -77,7 +77,7 @@ package struct TrailScanner {
 
     package func reach() async -> TrailReach { await client.reach() }
 
-    package var isOff: Bool { client.trailSetting?.isOff == true }
+    package var isOff: Bool { client.trailSetting.isOff }
 
     /// Describes each time since `start` in which calls were not recorded, or their records were lost, in a sentence.
     ///

@@ -8,9 +8,7 @@ struct RegionGap: Codable, Equatable, Sendable {
     enum Cause {
         case home
         case formerHome(until: Int64)
-        case served, unreachable, earlierRelease, incompleteTrail, slowSearch
-        /// The node that answers runs a release before 0.13.0.
-        case ownEarlierRelease
+        case served, unreachable, incompleteTrail, slowSearch
         case removed(at: Int64)
     }
 
@@ -29,8 +27,6 @@ struct RegionGap: Codable, Equatable, Sendable {
                 "it was the home of these names or accounts until \(UTCTime(millisecondsSince1970: time).text)"
             case .served: "it has served such calls"
             case .unreachable: "it does not answer"
-            case .earlierRelease: "it cannot say what it has served until it is upgraded"
-            case .ownEarlierRelease: "this cluster cannot check what it has served until both are upgraded"
             case .incompleteTrail: "its own audit trail is incomplete"
             case .slowSearch: "the search of its audit trail takes too long"
             case .removed(let time): "it was paired until \(UTCTime(millisecondsSince1970: time).text)"

@@ -74,7 +74,6 @@ struct RegionGapFinder {
             names.formUnion(question.filter(try await replicated(with: sharing.region, since: question.query.since)))
         }
         guard !names.isEmpty || !accounts.isEmpty else { return nil }
-        guard sharing.canAnswer else { return home?.cause ?? .earlierRelease }
         try query.require(callFor: client.overview.region, on: names, orIn: accounts)
         let answer = await ask(sharing.region, TrailQuestion(query: query, viewerAccount: question.viewerAccount))
         if let home, !question.searchesHome, answer?.promotedAt ?? .min <= query.until { return home.cause }

@@ -37,8 +37,6 @@ package struct RegionSharing: Sendable {
     }
 
     let region: String
-    /// Whether the region's release answers a ``TrailQuestion``.
-    let canAnswer: Bool
     /// When this region last took over from that one, in milliseconds since 1970.
     let promotedAt: Int64?
     /// The replicated items and the standby rules.
@@ -49,9 +47,8 @@ package struct RegionSharing: Sendable {
     /// Whether ``accounts`` are changed in that region.
     package var isHomeOfAccounts = false
 
-    package init(region: String, canAnswer: Bool, promotedAt: Int64?) {
+    package init(region: String, promotedAt: Int64?) {
         self.region = region
-        self.canAnswer = canAnswer
         self.promotedAt = promotedAt
     }
 }

@@ -1,7 +1,7 @@
 internal import AuditTrail
 
 /// Asks a paired region whether its trail has a record that matches. The answer contains no record. Sent as JSON, so
-/// members may only be added. Since ``FeatureLevel/v0_13``.
+/// members may only be added.
 struct TrailQuestion: Codable, Sendable {
     enum Finding: String, Codable, Sendable {
         case record

@@ -74,10 +74,6 @@ final class AuditSwitchMonitor: Sendable {
     private func applySwitch() async throws {
         // Wait until this node is in the registry: until then it is joining, and still replaying the cluster's history.
         guard try store.node(clusterMember.node.id) != nil else { return }
-        guard max(clusterMember.node.board.featureLevel, try store.level()) >= .v0_9 else {
-            return trail.recording.switchOffIndefinitely()
-        }
-        trail.recording.beginLease()
         let checkStart = RecordingState.BootTime.now
         var auditSwitch = try store.auditSwitch()
         if auditSwitch?.isOn != true {
@@ -116,6 +112,6 @@ extension RecordingState {
         guard !isForcedOn, try store.node(node) != nil else { return }
         let auditSwitch = try store.auditSwitch()
         appliedSwitchIndex = auditSwitch?.changedAtIndex ?? 0
-        if auditSwitch?.isOn == true { switchOn() } else if try store.level() < .v0_9 { switchOffIndefinitely() }
+        if auditSwitch?.isOn == true { switchOn() }
     }
 }

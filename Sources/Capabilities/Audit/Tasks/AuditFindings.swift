@@ -34,12 +34,10 @@ struct AuditFindings {
     private func offFinding(_ trail: Trail) throws -> Finding? {
         let auditSwitch = try node.store.auditSwitch()
         guard !trail.recording.isOn, auditSwitch?.isOn != true else { return nil }
-        let command = "conclave audit enable --data-dir DIRECTORY"
         return Finding(
             AuditFindingCode.auditOff,
             text: "The audit trail is off, so nobody can tell who has read or changed a secret.",
-            advice: node.member.node.board.featureLevel >= .v0_9
-                ? command : "Finish the upgrade to release 0.9.0 on all nodes. Then: \(command)",
+            advice: "conclave audit enable --data-dir DIRECTORY",
             since: auditSwitch?.changedAt)
     }
 

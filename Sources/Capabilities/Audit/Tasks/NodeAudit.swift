@@ -161,7 +161,6 @@ final class NodeAudit: Sendable {
         for await _ in anchorWakeups.stream where trail.isInUse {
             do {
                 try await anchoring.recoverEarlyAnswers()
-                guard clusterMember.node.board.featureLevel >= .v0_5 else { continue }
                 let (lostRecords, hasMore) = try await anchoring.synchronize(
                     survivingCount: survivingCount(copier: copier))
                 task.recordSuccess()
@@ -189,7 +188,7 @@ final class NodeAudit: Sendable {
         let task = PeriodicTask("make room for its audit trail", store, logger, retryDelayMax: .seconds(1))
         await task.run(every: .seconds(1)) {
             // Keep the anchored record, so that the next startup can find it.
-            let anchoredRecord = clusterMember.node.board.featureLevel >= .v0_5 ? anchoredCountInState : .max
+            let anchoredRecord = anchoredCountInState
             let hour: Int64? = clusterMember.node.clock.verdict == .confirmed ? WallClock.seconds / 3_600 : nil
             // While the trail is off, its files are only measured, not compressed or deleted.
             let isOn = trail.recording.isOn
@@ -221,7 +220,7 @@ final class NodeAudit: Sendable {
         let compressionResult = Result {
             if compresses {
                 try trail.compressClosedFiles(
-                    with: try store.level() >= .v0_8 ? .zstd : .zlib, isTimeTrusted: isConfirmed,
+                    isTimeTrusted: isConfirmed,
                     ageStart: {
                         store.steadyClock.latestTime(Timestamp(millisecondsSince1970: $0)).millisecondsSince1970
                     })

@@ -155,7 +155,7 @@ enum WriterLabel: String, Sendable {
     }
 }
 
-/// A cluster below level `v0_12` cannot record a revert, and keeps a note in its new series until it can:
+/// A cluster below level `v0_12` could not record a revert, and stored a note in its new series instead:
 /// `PREFIX-revert-SHARED_INDEX-FROM-UNTIL-SERIES`. The file is a ``LogSegment`` without entries.
 extension RevertRecord.NewerBackup {
     static let noteKind = "revert"

@@ -16,7 +16,6 @@ struct ChangePruner: LeaderTask {
         await PeriodicTask("delete old changes from the backup", state, logger).run(every: Self.pollInterval) {
             let backups = try snapshots.store.backups.record()
             guard backups.schedule != nil, let savedAt = backups.saveProgress.lastSuccessAt, savedAt != prunedAt,
-                try snapshots.store.level() >= .v0_10,
                 try snapshots.namingScheme(backups).map(snapshots.mayPrune) == true
             else { return }
             prunedAt = savedAt
@@ -34,11 +33,10 @@ struct ChangePruner: LeaderTask {
         // Snapshots are listed last: each is stored before its base, so a listed base never seems to lack it.
         let names = try await snapshotStore.listChangeFiles(schedule.prefix, after: "").map(\.name)
         let snapshotNames = Set(try await snapshotStore.list(schedule.prefix).map(\.name))
-        let isShipping = try snapshots.store.backups.isShipping(backups)
         // A crash may leave a temporary file, which is deleted once a later file is obsolete.
         let temporaryFiles = names.filter { DurableFile.targetName(ofTemporary: $0) != nil }
         var obsoleteNames = BackupSeries(schedule, names: names).obsoleteFiles(
-            snapshots: snapshotNames, isShipping: isShipping)
+            snapshots: snapshotNames, isShipping: backups.isShipping)
         if let lastObsolete = obsoleteNames.max() {
             obsoleteNames += temporaryFiles.filter { $0 < lastObsolete }
         }

@@ -58,7 +58,7 @@ struct LogShipper: LeaderTask {
         var startIndex = member.node.applier.visibleIndex
         while !Task.isCancelled {
             let visibleIndex = member.node.applier.visibleIndex
-            guard let backups = try? store.backups.record(), (try? store.backups.isShipping(backups)) == true,
+            guard let backups = try? store.backups.record(), backups.isShipping,
                 let schedule = snapshots.namingScheme(backups)
             else {
                 (cursor, startIndex) = (nil, visibleIndex)
@@ -179,9 +179,7 @@ struct LogShipper: LeaderTask {
         else { return true }
         guard .now >= shippedAt + Self.segmentInterval else { return false }
         // Entries may wait only while a drill or an undo can ask for them with `BackupCommand.flush`.
-        guard .now < shippedAt + Self.readOnlyInterval, try store.level() >= .v0_11, !member.node.isAnyDiskLow else {
-            return true
-        }
+        guard .now < shippedAt + Self.readOnlyInterval, !member.node.isAnyDiskLow else { return true }
         while case let first = max(cursor.readOnlyIndex, cursor.lastIndex) + 1, first <= appliedIndex {
             let entries = await member.node.committedEntries(first...appliedIndex, byteCountMax: 16 << 10)
             guard let last = entries.last,
@@ -195,7 +193,7 @@ struct LogShipper: LeaderTask {
     private func shipClockJumps(_ cursor: inout Cursor) async throws {
         while let jump = commitTimes.firstJump {
             // This node's clock has not dated what was stored before it took over.
-            if jump.index >= cursor.openedAtIndex, try store.level() >= .v0_11 {
+            if jump.index >= cursor.openedAtIndex {
                 try await snapshots.requireSnapshotStore().putChangeFile(jump.text(in: cursor.schedule), [])
                 cursor.shippedAt = nil
             }
@@ -211,8 +209,7 @@ struct LogShipper: LeaderTask {
         let version = KeyringVersion(keyring, seals: seals)
         guard version != cursor.lastKeyring else { return }
         let content = keyring.encoded(sealedBy: seals)
-        let name = KeyringName(
-            index: index, keys: version, byteCount: try store.level() >= .v0_11 ? content.count : nil)
+        let name = KeyringName(index: index, keys: version, byteCount: content.count)
         try await snapshots.requireSnapshotStore().putChangeFile(name.text(in: cursor.schedule), content)
         cursor.lastKeyring = version
         cursor.storedTerms.append(version.terms)
@@ -237,16 +234,14 @@ struct LogShipper: LeaderTask {
     private func put(_ untimedSegment: LogSegment, at cutAt: Timestamp?, _ cursor: inout Cursor) async throws {
         var segment = untimedSegment
         let indexes = cursor.lastIndex + 1...segment.lastIndex
-        if try store.level() >= .v0_11 {
-            segment.commitTimes = CommitTimes(
-                marks: commitTimes.marks(of: indexes), skewMilliseconds: member.node.clock.skewMilliseconds)
-        }
+        segment.commitTimes = CommitTimes(
+            marks: commitTimes.marks(of: indexes), skewMilliseconds: member.node.clock.skewMilliseconds)
         var name = SegmentName(
             firstIndex: indexes.lowerBound, lastIndex: indexes.upperBound,
             time: nameTime(of: segment, cutAt: cutAt, after: cursor.time))
         let stem = name.text(in: cursor.schedule)
         let content = try await runBlocking { [store, segment] in segment.sealed(as: stem, with: store.keyring) }
-        name.byteCount = segment.commitTimes == nil ? nil : content.count
+        name.byteCount = content.count
         snapshots.willStore(name.text(in: cursor.schedule))
         try await snapshots.requireSnapshotStore().putChangeFile(name.text(in: cursor.schedule), content)
         cursor.lastIndex = name.lastIndex

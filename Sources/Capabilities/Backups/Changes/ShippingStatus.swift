@@ -60,25 +60,25 @@ final class ShippingStatus: Sendable {
     func reset() { state.withLock { $0 = State() } }
 
     /// Whether a snapshot is due ahead of the schedule.
-    func needsSnapshot(_ backups: BackupRecord, keys: KeyringVersion, level: FeatureLevel) -> Bool {
+    func needsSnapshot(_ backups: BackupRecord, keys: KeyringVersion) -> Bool {
         let state = current
         guard let chain = state.chain, state.pendingBase == nil, state.failure == nil else { return false }
         guard let base = state.newestBase, base.index >= chain.lowerBound else { return true }
         guard base.savedAt >= backups.saveProgress.lastSuccessAt ?? base.savedAt else { return true }
-        // Release 0.10.0 overlooks files whose names state a size, but refuses a snapshot of the level that has them.
-        if level >= .v0_11, base.snapshotByteCount == nil { return true }
+        // Release 0.10.0 stored bases without the size by which a listing shows that a snapshot is cut.
+        if base.snapshotByteCount == nil { return true }
         // A key rotation counts when it ends, so that the snapshot has none of the old keys.
         return base.keys.terms.lowerBound != keys.terms.lowerBound || base.keys.seals != keys.seals
             || backups.drillProgress.failure.map { $0.at > base.time } == true
     }
 }
 
-extension BackupQueries {
-    /// Whether the leader ships changes. That needs a level at which a recovery starts a new series.
-    func isShipping(_ backups: BackupRecord) throws -> Bool {
-        try backups.schedule?.isContinuous == true && store.level() >= .v0_10
-    }
+extension BackupRecord {
+    /// Whether the leader ships changes.
+    var isShipping: Bool { schedule?.isContinuous == true }
+}
 
+extension BackupQueries {
     /// Returns the seals of all nodes. The replicated record decides, since a node's file follows a removal later.
     func seals(on node: ClusterMember) throws -> [Seal] {
         let record = try SealRecord.current(in: store)

@@ -6,7 +6,7 @@ struct BackupStatus: Codable, Sendable {
     /// Nil if there is no schedule.
     var intervalSeconds: UInt32?
     var keptCount: UInt32?
-    /// Whether the schedule asks for every change to be shipped. Releases before 0.10.0 do not send it.
+    /// Whether the schedule asks for every change to be shipped; nil if there is no schedule.
     var continuous: Bool?
     /// Nil if no changes are shipped, or no leader answers.
     var lag: BackupLag?

@@ -22,9 +22,7 @@ struct NodeBackupReader: BackupReader {
     init?(of cluster: RunningCluster) throws {
         client = cluster.client
         reserve = cluster.reserve
-        guard try DescribeBackups().send(client).continuous == true,
-            FeatureLevel(rawValue: try client.status().status.level ?? 0) >= .v0_10
-        else { return nil }
+        guard try DescribeBackups().send(client).continuous == true else { return nil }
         let location = try client.send(LocateBackupRequest())
         guard let schedule = SnapshotName(of: location.timeline + "0") else { return nil }
         self.schedule = schedule

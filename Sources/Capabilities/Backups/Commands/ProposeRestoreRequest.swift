@@ -12,7 +12,7 @@ internal import State
 struct ProposeRestoreRequest: AdminRequest {
     /// The command builds the mutation with the cluster's keys, just as a node would.
     let encodedMutation: Data
-    /// The time that an undo returns to. Releases before 0.10.0 ignore it.
+    /// The time that an undo returns to.
     let undoSince: String?
 
     enum CodingKeys: String, CodingKey { case encodedMutation = "mutation", undoSince }

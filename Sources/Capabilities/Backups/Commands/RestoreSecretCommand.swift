@@ -205,13 +205,9 @@ extension SnapshotCommands {
                 let writer = try present.cluster.writer()
                 // Under another name it is a new parameter, which an undo must not take for a deleted one.
                 let droppedCount = try writer.submit(plan, in: id.account, permit: id == saved.id ? .restoration : nil)
-                let count = writer.level >= .v0_10 ? plan.versionCount - droppedCount : 1
+                let count = plan.versionCount - droppedCount
                 let lostCount = plan.versionCount + plan.lostVersionCount - count
-                let notes =
-                    droppedCount > 0
-                    ? ["left out \(droppedCount) more, whose KMS key is deleted"]
-                    : count < plan.versionCount
-                        ? ["old versions are left out until the upgrade to 0.10.0 is finished"] : []
+                let notes = droppedCount > 0 ? ["left out \(droppedCount) more, whose KMS key is deleted"] : []
                 return RestoreResult(
                     name: id.name.displayName, arn: id.arn(in: store.scope), versions: count, lost: lostCount,
                     notes: try notes + plan.notes + present.qualify(protection.notes, from: store))

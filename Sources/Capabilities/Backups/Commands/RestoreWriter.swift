@@ -12,14 +12,11 @@ internal import Telemetry
 struct RestoreWriter: Sendable {
     let client: AdminClient
     let keyring: Keyring
-    /// The feature level of the running cluster.
-    let level: FeatureLevel
     let schema: Schema
     let undoSince: Timestamp?
 
-    var cipher: ValueCipher { ValueCipher(keyring) { [level] in level } }
+    var cipher: ValueCipher { ValueCipher(keyring) }
 
-    /// - Parameter permit: Omitted for a cluster below ``FeatureLevel/v0_10``, whose writes are thus unconditional.
     /// - Throws: `StoreFailure` if the cluster refuses the command.
     @discardableResult
     func submit(_ command: Command, in account: AccountID, at time: Timestamp = WallClock.now, permit: Permit?) throws
@@ -28,8 +25,8 @@ struct RestoreWriter: Sendable {
         // The node replaces the level with the real one. It may run the previous release, which cannot decode a level
         // newer than its own.
         let mutation = Mutation(
-            account: account, at: time, keyTerm: keyring.currentTerm, level: level >= .v0_10 ? .v0_10 : .v0_1,
-            permit: level >= .v0_10 ? permit : nil, command: command)
+            account: account, at: time, keyTerm: keyring.currentTerm, level: .oldestServed, permit: permit,
+            command: command)
         let answer = try client.send(
             ProposeRestoreRequest(encodedMutation: Data(mutation.encode()), undoSince: undoSince?.rfc3339))
         let outcome = try Outcome(decoding: answer.bytes, schema: schema)
@@ -42,7 +39,7 @@ struct RestoreWriter: Sendable {
     func submit(_ plan: ParameterRestoration.Plan, in account: AccountID, permit: Permit? = .restoration) throws -> Int
     {
         let now = WallClock.now
-        return try plan.commands(keyring, level, now).reduce(0) { count, command in
+        return try plan.commands(keyring, now).reduce(0) { count, command in
             try count + submit(command, in: account, at: now, permit: permit).lostParameterVersionCount
         }
     }

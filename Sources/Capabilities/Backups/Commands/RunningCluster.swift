@@ -32,9 +32,7 @@ struct RunningCluster {
         let keyring = keyring.copy()
         // During a rotation the keyring has two sets of keys, and only the node knows which is in use.
         if keyring.terms.count > 1, let keys = status.keys { keyring.activate(term: keys.term) }
-        return RestoreWriter(
-            client: client, keyring: keyring, level: FeatureLevel(rawValue: status.level ?? 0), schema: schema,
-            undoSince: undoSince)
+        return RestoreWriter(client: client, keyring: keyring, schema: schema, undoSince: undoSince)
     }
 
     func scratchStore(from backup: Backup) throws -> StateStore {

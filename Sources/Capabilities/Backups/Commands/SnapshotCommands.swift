@@ -153,7 +153,7 @@ extension SnapshotCommands {
             let directory = try DataDirectory(flag: dataDir)
             let client = AdminClient(directory: directory)
             let keyring = try client.keyring(keyFile: try directory.sealKeyFile(flag: sealKeyFile))
-            let seals = client.rootSeals()
+            let seals = try client.send(ListRootSealsRequest())
             let keysRotatedError = CommandFailure(
                 "the cluster got new keys just as the snapshot began, so it is not saved; try again")
             guard seals.allSatisfy(keyring.matchesRootKey) else { throw keysRotatedError }

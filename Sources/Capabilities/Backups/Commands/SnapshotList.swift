@@ -24,7 +24,7 @@ struct ListSnapshots: AdminQuery {
         /// The directory or the `s3://` address; nil if the node has neither.
         let directory: String?
         var snapshots: [Snapshot] = []
-        /// The times that `restore --at` accepts. Only on the first page, and not from releases before 0.10.0.
+        /// The times that `restore --at` accepts. Only on the first page.
         var ranges: [BackupCatalog.RestorableRange]?
         var nextToken: String?
     }

@@ -228,8 +228,7 @@ extension SnapshotCommands {
             let data = try NodeData(directory: directory, store: store, node: id, reserveFreeByteCount: 0)
             let key = try PrivateKey.generateP256()
             try await Refounding(data, undo: undo).begin(
-                as: try node.registryEntry(key: key), at: WallClock.now,
-                then: survey?.commands(at: try store.level()) ?? [])
+                as: try node.registryEntry(key: key), at: WallClock.now, then: survey?.commands ?? [])
             guard let cluster = try store.clusterRecord() else {
                 preconditionFailure("the cluster record vanished during the restore")
             }

@@ -69,10 +69,6 @@ extension SnapshotCommands {
 
         private func changeSchedule() throws {
             let seconds = try interval.map(parseInterval)
-            // A node of an earlier release would ignore the option.
-            if isContinuous != nil, try node.status().status.level ?? 0 < FeatureLevel.v0_10.rawValue {
-                throw CommandFailure("\(ProposalFailure.needsUpgrade)")
-            }
             let current =
                 seconds != nil && keptCount != nil
                 ? nil : try node.send(GetBackupStatusRequest())
@@ -113,16 +109,10 @@ extension SnapshotCommands {
     }
 }
 
-extension AdminClient {
-    /// Returns the root key as wrapped by each node's seals. Empty if the node runs an older release that does not
-    /// support the request.
-    func rootSeals() -> [RootSeal] { (try? send(ListRootSealsRequest())) ?? [] }
-}
-
 extension BackupStatus {
     private var changesText: String {
         guard continuous != false else { return "not shipped; to ship them, give --continuous" }
-        guard let lag else { return "not known yet; they are shipped once a node leads, and any upgrade is finished" }
+        guard let lag else { return "not known yet; they are shipped once a node leads" }
         return (lag.seconds == 0 ? "all shipped" : "those of the last \(lag.seconds) s are not shipped")
             + (lag.failure.map { "\n    The last upload failed: \($0)" } ?? "")
     }

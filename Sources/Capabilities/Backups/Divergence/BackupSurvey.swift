@@ -70,24 +70,11 @@ package struct BackupSurvey: Encodable, Sendable {
 
     package var evidence: RecoveryFacts.Evidence { verdict?.evidence ?? .nothingNewer }
 
-    /// The commands that follow the recovery in its log. A level that cannot store the record gets only a revert.
-    package func commands(at level: FeatureLevel) -> [any StateCommand] {
+    /// The commands that follow the recovery in its log.
+    package var commands: [any StateCommand] {
         var commands: [TimelineCommand] = [.recovery(.begin(record))]
-        if case .newer(let backup, _) = verdict {
-            commands.append(
-                level >= .v0_13
-                    ? .recovery(.recordLoss(.backup(backup)))
-                    : .recordRevert(.backup(backup), sharedIndex: record.committedIndex))
-        }
-        return commands.filter { $0.level <= level }
-    }
-
-    /// Returns the record that must wait for the cluster's upgrade; nil if ``commands(at:)`` store it.
-    package func unstoredRecord(at level: FeatureLevel) -> RecoveryRecord? {
-        guard level < .v0_13 else { return nil }
-        var record = record
-        if evidence == .newer, level >= .v0_12 { record.backup = nil }
-        return record
+        if case .newer(let backup, _) = verdict { commands.append(.recovery(.recordLoss(.backup(backup)))) }
+        return commands
     }
 
     package func encode(to encoder: any Encoder) throws { try report.encode(to: encoder) }

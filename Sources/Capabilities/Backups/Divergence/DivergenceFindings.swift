@@ -6,8 +6,7 @@ internal import State
 internal import Synchronization
 
 extension ForeignWriter {
-    /// - Parameter isRecorded: False below level `v0_12`, where only the leader knows of the writer.
-    func finding(cluster: String, schedule: BackupSchedule, isRecorded: Bool) -> Finding? {
+    func finding(cluster: String, schedule: BackupSchedule) -> Finding? {
         guard !isDismissed else { return nil }
         let series = SnapshotName(cluster: cluster, scheduledAt: seriesStart).seriesName
         return Finding(
@@ -19,7 +18,7 @@ extension ForeignWriter {
                 + "were reverted, and lack that series' values and revocations: restore its newest snapshot with "
                 + "'conclave operator snapshot restore SNAPSHOT --at latest'.",
             advice:
-                "If there is a clone or a practice copy, stop it\(isRecorded ? "" : ", and finish the upgrade"). Then, only on the original: "
+                "If there is a clone or a practice copy, stop it. Then, only on the original: "
                 + "\(schedule.command) --data-dir DIRECTORY",
             since: noticedAt)
     }
@@ -42,14 +41,14 @@ extension SharedSnapshots {
 }
 
 extension RevertRecord.NewerBackup {
-    /// The finding of a cluster below level `v0_12`, which cannot record the revert.
+    /// The finding while the log has not accepted the record of the revert.
     var unrecordedFinding: Finding {
         Finding(
             ClusterFindingCode.clusterReverted,
             text:
                 "This cluster has started from older disks. It lacks changes from \(from.rfc3339) to \(until.rfc3339), "
-                + "which the backup series '\(series)' has. It cannot be resumed until its upgrade is finished.",
-            advice: "Restore the newest snapshot of that series with --at latest, or finish the upgrade and run "
+                + "which the backup series '\(series)' has. It cannot be resumed until it accepts writes.",
+            advice: "Restore the newest snapshot of that series with --at latest, or fix the other findings and run "
                 + "'conclave operator resume'.")
     }
 }

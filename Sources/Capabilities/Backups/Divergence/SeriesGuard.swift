@@ -24,7 +24,7 @@ final class SeriesGuard: Sendable {
         var startIndex: UInt64?
         var hasPassed = false
         var isExaminingRevert = false
-        /// What the cluster cannot record below level `v0_12`.
+        /// What the log has yet to record.
         var pendingRevert: RevertRecord.NewerBackup?
         var pendingWriter: ForeignWriter?
     }
@@ -55,8 +55,7 @@ final class SeriesGuard: Sendable {
     func evidence() throws -> RecoveryFacts.Evidence {
         let known = leadership.withLock { $0 }
         if known.isExaminingRevert || known.pendingRevert != nil { return .newer }
-        // Below this level a revert is only a note in the backup, which each leader must read itself.
-        let hasPassed = try store.level() < .v0_12 ? known.hasPassed : wasBackupOwn.withLock { $0 } ?? known.hasPassed
+        let hasPassed = wasBackupOwn.withLock { $0 } ?? known.hasPassed
         return try hasPassed || store.backups.record().schedule == nil || store.revert() != nil
             ? .nothingNewer : .pending
     }
@@ -67,9 +66,7 @@ final class SeriesGuard: Sendable {
     func findings(_ backups: BackupRecord) throws -> [Finding] {
         let (revert, pendingWriter) = leadership.withLock { ($0.pendingRevert, $0.pendingWriter) }
         let writer = try store.backups.foreignWriter() ?? pendingWriter
-        let writerFinding = backups.schedule.flatMap {
-            writer?.finding(cluster: store.keyring.clusterID, schedule: $0, isRecorded: pendingWriter == nil)
-        }
+        let writerFinding = backups.schedule.flatMap { writer?.finding(cluster: store.keyring.clusterID, schedule: $0) }
         return [revert?.unrecordedFinding, writerFinding, snapshots.vanishedFinding(backups)].compactMap(\.self)
     }
 
@@ -127,8 +124,7 @@ final class SeriesGuard: Sendable {
         defer { isChecking.withLock { $0 = false } }
         let backups = try store.backups.record()
         guard snapshots.namingScheme(backups) == schedule else { return false }
-        // An earlier level has no command that starts a series.
-        if try store.level() >= .v0_10, let divergence = try await search(schedule, backups, listed: listed, state) {
+        if let divergence = try await search(schedule, backups, listed: listed, state) {
             guard try await respond(to: divergence, in: schedule, with: state) else { return false }
         }
         try Task.checkCancellation()
@@ -203,7 +199,7 @@ final class SeriesGuard: Sendable {
         snapshots.vanishedSnapshot.withLock { $0 = nil }
         guard !keepsSeries else {
             snapshots.checkedSeries.withLock { $0 = schedule }
-            try await snapshots.storeLabels(in: schedule, isContested: true)
+            try await snapshots.storeLabels(in: schedule)
             return true
         }
         if divergence.isConcurrent, let index = divergence.overlap.foreignIndex {
@@ -240,7 +236,6 @@ final class SeriesGuard: Sendable {
     }
 
     private func recordPending(sharedIndex: UInt64? = nil, with state: StateHandle) async throws {
-        guard try store.level() >= .v0_12 else { return }
         if let backup = leadership.withLock({ $0.pendingRevert }) {
             let command = TimelineCommand.recordRevert(.backup(backup), sharedIndex: sharedIndex ?? backup.sharedIndex)
             try await state.proposeAndWait(Command(command)).throwIfRefused()
@@ -255,6 +250,8 @@ final class SeriesGuard: Sendable {
 
     /// Starts a series under a name that the store does not have yet.
     private func startSeries(after previous: SnapshotName, with state: StateHandle) async throws {
+        // A revert note is read only in the current series.
+        try await recordPending(with: state)
         let snapshotStore = try snapshots.requireSnapshotStore()
         let files = try await snapshotStore.list(SnapshotName.commonPrefix(cluster: previous.cluster))
         let taken = Set(files.compactMap { SnapshotName(of: $0.name) })
@@ -262,15 +259,11 @@ final class SeriesGuard: Sendable {
         var time = max(
             WallClock.now, previous.start.adding(milliseconds: 1_000), try store.revert()?.detectedAt ?? previous.start)
         while taken.contains(named(time)) { time = time.adding(milliseconds: 1_000) }
-        if let note = leadership.withLock({ $0.pendingRevert })?.noteName(in: named(time)) {
-            let content = LogSegment(lastIndex: 0, entries: [], stateHash: nil).sealed(as: note, with: store.keyring)
-            try await snapshotStore.putChangeFile(note, content)
-        }
         try await state.propose(.backups(.startSeries), at: time).throwIfRefused()
         await state.waitUntilVisibleOrStalled()
     }
 
-    /// Takes over a revert that an earlier leader could not record.
+    /// Takes over a revert that a cluster below level `v0_12` has stored as a note.
     private func loadRevertNote(of schedule: SnapshotName, in reader: any BackupReader) async throws {
         let prefix = schedule.changeFilePrefix(RevertRecord.NewerBackup.noteKind)
         // A schedule of snapshots alone works without access to the folder of changes.

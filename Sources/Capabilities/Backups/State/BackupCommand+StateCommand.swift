@@ -13,16 +13,6 @@ extension State.Command {
 extension BackupCommand: StateCommand {
     package static let tags = [18]
 
-    package var level: FeatureLevel {
-        switch self {
-        case .setSchedule(let schedule): schedule?.isContinuous == false ? .v0_10 : .v0_5
-        case .startSeries: .v0_10
-        case .flush: .v0_11
-        case .recordForeignWriter: .v0_12
-        case .succeeded, .failed, .registerSeal: .v0_5
-        }
-    }
-
     package func effects(in schema: Schema) -> CommandEffects { .none }
     package var lowDiskExemption: Revocation? { nil }
 

@@ -33,7 +33,7 @@ extension SharedSnapshots {
             throw CommandFailure("the cluster has saved no snapshot yet; \(cause)")
         }
         let snapshotStore = try requireSnapshotStore()
-        let expected = try store.backups.isShipping(backups) && store.isTrusted ? member.node.committedChecksum : nil
+        let expected = backups.isShipping && store.isTrusted ? member.node.committedChecksum : nil
         var series = BackupSeries(schedule, names: [])
         if let expected {
             try await waitUntilShipped(expected.index)

@@ -152,7 +152,6 @@ final class SharedSnapshots: Sendable {
         try Task.checkCancellation()
         forgetStoredLabel()
         try await storeLabels(in: names)
-        let statesSizes = try store.level() >= .v0_11
         let keys = try keyringVersion()
         let beganAt = Mutex(time)
         await member.node.applier.commitAppliedEntries(timeoutSeconds: 10)
@@ -164,14 +163,14 @@ final class SharedSnapshots: Sendable {
             ) { beganAt.withLock { $0 = WallClock.now } }
         }
         verifiedSnapshot.withLock { $0 = (name, Int(summary.fileByteCount)) }
-        if try store.backups.isShipping(backups) {
+        if backups.isShipping {
             let position = summary.head.header.position
             var base = BaseName(
                 index: position.appliedIndex, time: beganAt.withLock { $0 }, savedAt: time, keys: keys,
-                snapshotByteCount: statesSizes ? Int(summary.fileByteCount) : nil)
+                snapshotByteCount: Int(summary.fileByteCount))
             let content = LogSegment(lastIndex: base.index, entries: [], stateHash: position.stateHash)
                 .sealed(as: base.text(in: names), with: store.keyring)
-            if statesSizes { base.byteCount = content.count }
+            base.byteCount = content.count
             // The snapshot counts as saved even if its base is refused. The shipper retries that, and reports the failure.
             let isStored = (try? await snapshotStore.putChangeFile(base.text(in: names), content)) != nil
             try Task.checkCancellation()
@@ -197,15 +196,11 @@ final class SharedSnapshots: Sendable {
     }
 
     /// Stores the cluster's labels unless the store has them. Call it before storing any of the cluster's data.
-    ///
-    /// - Parameter isContested: Stands for a ``ForeignWriter`` that the level cannot record.
-    func storeLabels(in schedule: SnapshotName, isContested: Bool = false) async throws {
+    func storeLabels(in schedule: SnapshotName) async throws {
         // The index is read first, so that an outdated label never sorts after the one that replaces it.
         let index = try store.committedIndex()
         let label = TimelineLabel(try store.timeline())
-        let writer: WriterLabel? =
-            try store.backups.foreignWriter().map { $0.isDismissed ? .confirmed : .contested }
-            ?? (isContested ? .contested : nil)
+        let writer: WriterLabel? = try store.backups.foreignWriter().map { $0.isDismissed ? .confirmed : .contested }
         // A series that the cluster is leaving keeps its labels.
         guard label != .original || writer != nil, try mayWrite(to: schedule),
             storedLabel.withLock({ $0.map { $0 != (schedule, label, writer) } ?? true })

@@ -61,8 +61,8 @@ struct SnapshotTask: LeaderTask {
         if let lost = snapshots.lostSnapshot.withLock({ $0 }), lost == snapshots.newestSnapshotName(backups) {
             return true
         }
-        guard let keys = try? snapshots.keyringVersion(), let level = try? snapshots.store.level() else { return false }
-        return snapshots.shippingStatus.needsSnapshot(backups, keys: keys, level: level)
+        guard let keys = try? snapshots.keyringVersion() else { return false }
+        return snapshots.shippingStatus.needsSnapshot(backups, keys: keys)
     }
 
     /// - Returns: The command that records the result; nil if the cluster has started another series instead.

@@ -8,7 +8,7 @@ struct ItemChange {
     enum Source {
         /// A command of secrets or parameters in this region.
         case local(ChangeAttribution.Author, mayDelete: Bool)
-        /// Another region's changes. A region below ``FeatureLevel/v0_11`` sends no attribution.
+        /// Another region's changes. Entries from a region below ``FeatureLevel/v0_11`` have no attribution.
         case delivery(ChangeAttribution?)
         /// Any other command that names the item, such as a promotion.
         case cluster

@@ -95,9 +95,6 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
             if report.writeCount == 0 { try requireMatchingAuthor(planner) }
             return
         }
-        if try cluster.writer().level < .v0_10 {
-            warn("until the upgrade to 0.10.0 is finished, a value that is written after this plan is overwritten too")
-        }
         guard try confirmation.confirm(typing: "undo", node.format) else { return }
 
         // Reads the keys again, since they may have been rotated while the command waited.

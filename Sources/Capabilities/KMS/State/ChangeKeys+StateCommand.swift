@@ -21,11 +21,6 @@ extension ChangeKeys: StateCommand {
         bytes.write(list: changes)
     }
 
-    package var level: FeatureLevel {
-        let hasSigningKey = changes.contains { if case .key(let key) = $0 { key.spec != .symmetric } else { false } }
-        return hasSigningKey ? .v0_12 : .v0_6
-    }
-
     /// Committed before the response, because key lookups do not wait for a commit.
     package func effects(in schema: Schema) -> CommandEffects {
         CommandEffects(resource: nil, otherResources: [], permissions: .accountRevision, commit: .beforeResponse)

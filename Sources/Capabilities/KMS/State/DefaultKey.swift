@@ -39,7 +39,7 @@ extension DefaultKey {
 }
 
 /// The key that `alias/aws/ssm` points to. Like ``DefaultKey``, it has no stored row. Only queries see it: for `apply`
-/// it does not exist, as in earlier releases.
+/// it does not exist.
 package enum ParameterDefaultKey {
     package static let alias = "alias/aws/ssm"
     static let uuidValue = DefaultKey.uuidValue + 1

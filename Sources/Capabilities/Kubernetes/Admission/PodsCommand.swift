@@ -47,13 +47,6 @@ extension PodsCommand: StateCommand {
         bytes.write(self)
     }
 
-    var level: FeatureLevel {
-        switch self {
-        case .trust(let trust): trust?.usesFetchedKeys == true ? .v0_9 : .v0_5
-        case .admit: .v0_5
-        }
-    }
-
     func effects(in schema: Schema) -> CommandEffects { .none }
 
     var lowDiskExemption: Revocation? {

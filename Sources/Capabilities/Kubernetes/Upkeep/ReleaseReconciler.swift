@@ -77,7 +77,7 @@ struct ReleaseReconciler: LeaderTask {
     }
 
     /// Waits until the ``LeaveCommand`` of each pod has reported that its clients have left, or the node count changes.
-    /// The timeout covers clients that bypass the Service, and pods of a release that does not report.
+    /// The timeout covers clients that bypass the Service, and pods that do not report.
     private func waitUntilDrained(_ ordinals: [Int], nodeCount: Int) async throws {
         let deadline = ContinuousClock.now + Self.drainTimeout
         while ContinuousClock.now < deadline {

@@ -59,8 +59,6 @@ extension NotificationCommand: StateCommand {
         }
     }
 
-    var level: FeatureLevel { if case .setManagedBy = self { .v0_11 } else { .v0_10 } }
-
     func effects(in schema: Schema) -> CommandEffects {
         CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)
     }

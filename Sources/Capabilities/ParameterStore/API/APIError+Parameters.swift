@@ -73,10 +73,6 @@ extension APIError {
         malformedPattern.code,
         "The allowedPattern parameter takes too long to match. Simplify it, for example by removing nested repetitions."
     )
-    static let parametersNeedUpgrade = APIError(
-        .unknownOperation,
-        "Writing parameters works once every node of the cluster runs release 0.9 or later, and the upgrade is not held."
-    )
 
     static func valueTooLong(for tier: ParameterTier) -> APIError {
         switch tier {

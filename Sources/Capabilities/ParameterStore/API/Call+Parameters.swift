@@ -34,9 +34,7 @@ extension Call {
         state.audit?.add { fields in
             for id in command.parameterIDs { fields.addOnce(resource: id.arn(in: services.scope)) }
         }
-        return try (view ?? state).propose(.parameters(command)).recover { error in
-            throw error as? StateFailure == .log(.needsUpgrade) ? APIError.parametersNeedUpgrade : error
-        }.map { outcome throws(APIError) in
+        return try (view ?? state).propose(.parameters(command)).map { outcome throws(APIError) in
             switch outcome {
             case .failed(.refusal(let failure as ParameterFailure)): return .failure(failure)
             case .failed(let failure): throw APIError(failure)

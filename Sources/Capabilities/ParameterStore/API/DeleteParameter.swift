@@ -70,16 +70,14 @@ extension Call {
     /// `apply` refuses the deletion if a parameter gets a key or other tags after this check.
     private func deleteCheckingProtection() throws(APIError) -> Reply<[ParameterName?]> {
         let ids = parameterIDs
-        let (records, level) = try store.runQuery { store in
-            (try ids.map(store.parameters.parameter), try store.level())
-        }
+        let records = try store.runQuery { try ids.map($0.parameters.parameter) }
         let fingerprint = Digest(tagsOfParameters: records.map { $0?.tags ?? [] })
         guard state.permit?.resourceFingerprint ?? fingerprint == fingerprint else { throw .accessChanged }
         for case let record? in records where try isProtected(record) { try authorizeRemovingProtection(of: record) }
         var call = self
         call.state.permit?.resourceFingerprint = fingerprint
         let withoutKey = zip(ids, records).filter { $1?.hasCustomerKey != true }.map(\.0)
-        return try call.proposeDeletion(.delete(ids, expectingNoKey: level >= .v0_11 ? withoutKey : []))
+        return try call.proposeDeletion(.delete(ids, expectingNoKey: withoutKey))
     }
 
     private func proposeDeletion(_ command: ParameterCommand) throws(APIError) -> Reply<[ParameterName?]> {

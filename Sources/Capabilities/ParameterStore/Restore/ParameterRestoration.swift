@@ -23,8 +23,8 @@ package struct ParameterRestoration: Sendable {
         package var evictedVersion: Int64?
         package var versionCount = 0
         package var lostVersionCount = 0
-        /// Encrypts the values with the running cluster's keys, and returns the commands for its level.
-        package var commands: @Sendable (Keyring, FeatureLevel, Timestamp) throws -> [Command] = { _, _, _ in [] }
+        /// Encrypts the values with the running cluster's keys, and returns the commands.
+        package var commands: @Sendable (Keyring, Timestamp) throws -> [Command] = { _, _ in [] }
     }
 
     /// Limits the versions, labels and tags of one command, so that it fits into a log entry of 256 KiB.
@@ -108,20 +108,9 @@ package struct ParameterRestoration: Sendable {
                 "\(plan.lostVersionCount) of its old versions are left out: their KMS key is deleted, or they exceed 224 KiB"
             )
         }
-        plan.commands = { [newest, newestMaterial] keyring, level, time in
+        plan.commands = { [newest, newestMaterial] keyring, _ in
             var current = newest
-            if level < .v0_10 { current.createdAt = time }
             current.value = try encrypt(saved.record.currentVersion, id, current.createdAt, newestMaterial, keyring)
-            guard level >= .v0_10 else {
-                // Only the restore command checks that the key still exists.
-                guard newestMaterial == nil else {
-                    throw Refusal(description: "it is under a KMS key; finish the upgrade to 0.10.0 first")
-                }
-                let ownLabels = labels.filter { $0.version == newest.number }.map {
-                    ParameterLabel(name: $0.name, version: 1)
-                }
-                return [putCommand(current, of: id, replacing: nil, tags: tags)] + labelCommands(ownLabels, of: id)
-            }
             let versions = try olderVersions.map { version in
                 var copy = version
                 copy.value = try encrypt(version, id, version.createdAt, try material(of: version), keyring)
@@ -189,7 +178,7 @@ package struct ParameterRestoration: Sendable {
             record.currentVersion = version
             if record.retainedVersions.lowerBound > 1 { plan.evictedVersion = record.retainedVersions.lowerBound - 1 }
         }
-        let movedLabels = restoreLabels(in: &record, of: existing, &plan)
+        restoreLabels(in: &record, of: existing, &plan)
         if let label = record.labels.first(where: { $0.version == plan.evictedVersion }) {
             throw Refusal(description: "it has 100 versions, and the oldest has the label '\(label.name)'")
         }
@@ -198,16 +187,12 @@ package struct ParameterRestoration: Sendable {
             plan.notes.append("its label '\(label.name)' was added or moved, and is not restored")
         }
         guard !plan.restored.isEmpty else { return plan }
-        plan.commands = { [version, labels = record.labels] keyring, level, time in
+        plan.commands = { [version, labels = record.labels] keyring, time in
             var versions: [ParameterVersion] = []
             if writesVersion {
                 versions = [version]
                 versions[0].createdAt = time
                 versions[0].value = try encrypt(savedVersion, existing.id, time, try material(of: keySource), keyring)
-            }
-            guard level >= .v0_10 else {
-                return versions.map { putCommand($0, of: existing.id, replacing: latestVersion.settings, tags: []) }
-                    + labelCommands(movedLabels, of: existing.id)
             }
             let restore = ParameterRestore(
                 id: existing.id, expectedChangeIndex: existing.changeIndex, versions: versions, labels: labels, tags: []
@@ -218,12 +203,7 @@ package struct ParameterRestoration: Sendable {
     }
 
     /// Labels that were added later stay. A label of the saved value follows that value if its version is evicted.
-    ///
-    /// - Returns: The labels that move.
-    private func restoreLabels(in record: inout ParameterRecord, of existing: WholeParameter, _ plan: inout Plan)
-        -> [ParameterLabel]
-    {
-        var movedLabels: [ParameterLabel] = []
+    private func restoreLabels(in record: inout ParameterRecord, of existing: WholeParameter, _ plan: inout Plan) {
         let savedTimes = Dictionary(saved.versions.map { ($0.number, $0.createdAt) }) { first, _ in first }
         let keptNumbers = Set(existing.versions.filter { savedTimes[$0.number] == $0.createdAt }.map(\.number))
         for var label in saved.record.labels {
@@ -242,10 +222,8 @@ package struct ParameterRestoration: Sendable {
                 continue
             }
             record.labels = record.labels.filter { $0.name != label.name } + [label]
-            movedLabels.append(label)
             plan.restored.append("label \(label.name)")
         }
-        return movedLabels
     }
 
     // MARK: Notes
@@ -313,26 +291,6 @@ package struct ParameterRestoration: Sendable {
     ) throws -> ParameterValue {
         ParameterValue(
             encrypting: try plaintext(of: version), for: id.arn(in: store.scope), at: time, under: material, keyring)
-    }
-
-    // MARK: Commands for a cluster below level 9
-
-    private func putCommand(
-        _ version: ParameterVersion, of id: ParameterID, replacing settings: ParameterSettings?, tags: [Tag]
-    )
-        -> Command
-    {
-        .parameters(
-            .put(
-                ParameterCommand.Put(
-                    id: id, overwrites: settings != nil, previousSettings: settings, settings: version.settings,
-                    value: version.value, author: version.author,
-                    description: version.description ?? (settings == nil ? nil : ""), policies: version.policies,
-                    tags: tags)))
-    }
-
-    private func labelCommands(_ labels: [ParameterLabel], of id: ParameterID) -> [Command] {
-        labels.map { .parameters(.label(id, version: $0.version, [$0.name])) }
     }
 }
 

@@ -7,14 +7,6 @@ internal import LMDB
 internal import State
 
 extension ParameterCommand: StateCommand {
-    var level: FeatureLevel {
-        switch self {
-        case .delete(_, let withoutKey) where !withoutKey.isEmpty: .v0_11
-        case .restore: .v0_10
-        case .put, .delete, .label, .unlabel, .tag, .untag, .enforcePolicies, .pruneTombstones: .v0_9
-        }
-    }
-
     var requiresConfirmedTime: Bool { true }
 
     private var changesTags: Bool {

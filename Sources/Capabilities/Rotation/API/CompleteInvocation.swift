@@ -61,9 +61,8 @@ enum CompleteInvocation: Operation {
             parts.isEmpty && result.isError
             ? "The function failed without an error message." : parts.joined(separator: ": ")
         if !result.isError, !isTest {
-            // A successful step keeps only the text from `Note: ` onwards. Nodes older than release 0.9 would drop that
-            // text, so nothing is kept below that level.
-            guard let noteMarker = message.firstRange(of: StepNotes.marker), try store.level() >= .v0_9 else {
+            // A successful step keeps only the text from `Note: ` onwards.
+            guard let noteMarker = message.firstRange(of: StepNotes.marker) else {
                 return InvocationResult(isError: false, text: "")
             }
             message.removeSubrange(..<noteMarker.lowerBound)

@@ -36,12 +36,3 @@ package final class FunctionSessions: RunnerSessionIssuer {
 
     package func everySecond() {}
 }
-
-extension Call {
-    /// Returns the runner's claim on the invocation, to embed in the function's session; nil while the cluster has
-    /// nodes that could not decode it.
-    func runnerClaim(on id: InvocationID, of account: AccountID) throws(APIError) -> Session.RunnerClaim? {
-        guard try store.runQuery({ try $0.level() }) >= .v0_9 else { return nil }
-        return Session.RunnerClaim(account: account.description, number: id.invocationNumber, nonce: id.nonce)
-    }
-}

@@ -23,9 +23,7 @@ enum ReceiveInvocations: Operation {
         let functions: [String]?
         let maxResults: Int
         let waitSeconds: Int64
-        /// Whether the runner's database functions write a ``PendingRevision``, as they do since release 0.12.0.
-        let supportsRevisions: Bool
-        /// Whether they follow a ``LoginShape``, as they do since release 0.13.0.
+        /// Every supported runner sends this flag.
         let supportsLoginShapes: Bool
 
         init(reading members: inout Members) {
@@ -34,7 +32,6 @@ enum ReceiveInvocations: Operation {
             functions = members.optional("Functions", StringListShape(count: 1...1_000, element: StringShape(1...64)))
             maxResults = Int(members.optional("MaxResults", IntegerShape(range: 1...32)) ?? 1)
             waitSeconds = members.optional("WaitSeconds", IntegerShape(range: 0...20)) ?? 0
-            supportsRevisions = members.flag("SupportsRevisions")
             supportsLoginShapes = members.flag("SupportsLoginShapes")
         }
     }
@@ -52,9 +49,12 @@ enum ReceiveInvocations: Operation {
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
+        // Such a runner could write a password that locks applications out.
+        guard input.supportsLoginShapes else {
+            throw APIError(.invalidRequest, "This runner is too old for the cluster, and gets no work. Upgrade it.")
+        }
         let runner = RunnerRegistry.Runner(
-            name: input.runnerName, caller: call.principal.arn, functions: input.functions,
-            supportsLoginShapes: input.supportsLoginShapes)
+            name: input.runnerName, caller: call.principal.arn, functions: input.functions)
         call.services.state.component(RunnerRegistry.self).recordPoll(runner, of: call.account)
         // While rotations are paused, return nothing, not even invocations that the original cluster had assigned to
         // this runner.
@@ -69,20 +69,19 @@ enum ReceiveInvocations: Operation {
                 (own: try claimedInvocations(by: input, call, $0), next: try claimCommands(for: input, call, $0))
             }.flatMap { work throws(APIError) in
                 // This is a retry after a lost response, so return the invocations that this receipt already claimed.
-                guard work.own.isEmpty else { return try assign(work.own, input, call) }
+                guard work.own.isEmpty else { return try assign(work.own, call) }
                 guard work.next.isEmpty else {
                     return try call.propose(work.next).flatMap { _ throws(APIError) in
                         try call.read { try claimedInvocations(by: input, call, $0) }
                     }
-                    .flatMap { claimedNow throws(APIError) in try assign(claimedNow, input, call) }
+                    .flatMap { claimedNow throws(APIError) in try assign(claimedNow, call) }
                 }
                 // New work only ends the long poll. The next call claims it, since this call's runner may be gone by
                 // then. Scheduled work also ends the poll, because it becomes an invocation only through a log entry
                 // from the leader's ``RotationScheduler``.
                 return try call.wait(until: .now() + .seconds(min(input.waitSeconds, waitSecondsMax))) {
                     try $0.functions.waitingInvocations(
-                        of: call.account, functions: input.functions, limit: 1, hold: try call.rotationHold(),
-                        includingLoginShapes: input.supportsLoginShapes
+                        of: call.account, functions: input.functions, limit: 1, hold: try call.rotationHold()
                     ).first
                 }.map { _ in Output() }
             }
@@ -91,8 +90,7 @@ enum ReceiveInvocations: Operation {
 
     private static func claimCommands(for input: Input, _ call: Call, _ store: StateStore) throws -> [FunctionCommand] {
         let waiting = try store.functions.waitingInvocations(
-            of: call.account, functions: input.functions, limit: input.maxResults, hold: try call.rotationHold(),
-            includingLoginShapes: input.supportsLoginShapes)
+            of: call.account, functions: input.functions, limit: input.maxResults, hold: try call.rotationHold())
         // Events of direct invocations may be large, so a response contains at most one.
         let count = waiting.prefix { $0.secret != nil }.count + 1
         return try waiting.prefix(count).map { invocation in
@@ -118,7 +116,7 @@ enum ReceiveInvocations: Operation {
     }
 
     /// Builds the response. An invocation that cannot run is completed here as a failure, with the reason.
-    private static func assign(_ claimed: [(Invocation, LambdaFunction?)], _ input: Input, _ call: Call)
+    private static func assign(_ claimed: [(Invocation, LambdaFunction?)], _ call: Call)
         throws(APIError) -> Reply<Output>
     {
         var output = Output()
@@ -126,7 +124,7 @@ enum ReceiveInvocations: Operation {
         for (invocation, function) in claimed {
             guard let id = InvocationID(invocation) else { continue }
             do throws(APIError) {
-                if let assignment = try InvocationAssignment(invocation, id, function, input, call) {
+                if let assignment = try InvocationAssignment(invocation, id, function, call) {
                     output.assignments.append(assignment)
                 }
             } catch {
@@ -159,10 +157,7 @@ struct InvocationAssignment: OutputStructure {
     /// Evaluates the function, its permission and its role as they are now, separately for each step.
     ///
     /// - Returns: Nil if the invocation has completed or timed out.
-    fileprivate init?(
-        _ invocation: Invocation, _ id: InvocationID, _ function: LambdaFunction?, _ input: ReceiveInvocations.Input,
-        _ call: Call
-    )
+    fileprivate init?(_ invocation: Invocation, _ id: InvocationID, _ function: LambdaFunction?, _ call: Call)
         throws(APIError)
     {
         guard let deadline = invocation.deadline, deadline > call.now else { return nil }
@@ -180,13 +175,6 @@ struct InvocationAssignment: OutputStructure {
             let versions = try call.store.runQuery {
                 try StepVersions(token: token, of: address, author: author, in: $0)
             }
-            // An older runner would go on with the outdated login, and could lock applications out.
-            if versions.stepsNeedingRevision.contains(step), !input.supportsRevisions {
-                throw APIError(
-                    .invalidRequest,
-                    "The secret was edited during its rotation, which this runner cannot handle. Upgrade the runner, "
-                        + "or run 'conclave rotation abandon' and rotate again.")
-            }
             self.versions = versions
             payload = JSONWriter.text { json in
                 json.member("Step", "\(step)")
@@ -198,12 +186,8 @@ struct InvocationAssignment: OutputStructure {
         let role = try FunctionRole(of: function, call)
         self.id = id
         self.function = try role.withDecryptedEnvironment(function, call)
-        // Variables under a KMS key show their shape only now.
-        guard input.supportsLoginShapes || !self.function.hasLoginShape else {
-            throw APIError(
-                .invalidRequest, "This runner cannot rotate a login of this shape. Upgrade it to release 0.13.0.")
-        }
-        let claim = try call.runnerClaim(on: id, of: invocation.key.account)
+        let claim = Session.RunnerClaim(
+            account: invocation.key.account.description, number: id.invocationNumber, nonce: id.nonce)
         session = try role.session(
             for: claim, until: deadline, rotating: invocation.secret.map(call.state.arn(of:)), call)
     }

@@ -118,8 +118,7 @@ package enum CancelRotateSecret: SecretOperation {
         RotationOutput
     > {
         try call.requireLive(secret).flatMap { record throws(APIError) in
-            // The secret has no rotation state, so there is nothing to write. Skipping the proposal lets this call work
-            // while nodes of an older release are running.
+            // The secret has no rotation state, so there is nothing to write.
             if record.rotation == nil, record.primaryRegion == nil {
                 return .now(RotationOutput(secret: SecretOutput(call.arn(of: record))))
             }

@@ -42,14 +42,10 @@ package enum TestRotation: SecretOperation {
     struct Input: SecretInput {
         let secretID: String
         let function: String?
-        /// Whether the client can wait for a ``RotationCheck``. A client of release 0.8.0 would wait until the rotation
-        /// ends.
-        let supportsCheck: Bool
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
             function = members.optional("FunctionName", Shapes.rotationLambdaARN)
-            supportsCheck = members.optional("WhileFailing", StringShape(oneOf: ["Check", "Refuse"])) == "Check"
         }
     }
 
@@ -71,16 +67,10 @@ package enum TestRotation: SecretOperation {
                 try role.require(
                     FunctionRole.requiredOperations, on: SecretAddress(key: record.key, suffix: record.suffix), call)
                 try role.requireKey(of: record, call)
-                let state = try call.read {
-                    (rotation: try $0.rotations.report(of: record).rotation, level: try $0.level())
-                }
-                return try state.flatMap { currentState throws(APIError) in
-                    guard input.supportsCheck, currentState.level >= .v0_9, let run = currentState.rotation.stalledRun
-                    else {
-                        return try startTest(function, record, call)
-                    }
-                    return try startCheck(
-                        function, record, during: run, isPasswordSet: currentState.rotation.hasSetPassword, call)
+                let current = try call.read { try $0.rotations.report(of: record).rotation }
+                return try current.flatMap { rotation throws(APIError) in
+                    guard let run = rotation.stalledRun else { return try startTest(function, record, call) }
+                    return try startCheck(function, record, during: run, isPasswordSet: rotation.hasSetPassword, call)
                 }
             }
         }

@@ -21,10 +21,10 @@ package final class RunnerRegistry: Component {
         /// The functions that the runner serves; nil for all functions.
         let functions: [String]?
         let hasMoreFunctions: Bool
-        /// Nil if the node that saw the runner is older than release 0.13.0.
-        fileprivate(set) var supportsLoginShapes: Bool?
+        /// Only sent: a node of release 0.13.0 takes a runner without it for an outdated one.
+        private var supportsLoginShapes = true
 
-        init(name: String, caller: String, functions: [String]?, supportsLoginShapes: Bool = false) {
+        init(name: String, caller: String, functions: [String]?) {
             var remainingByteCount = Self.namesByteCountMax
             let namesThatFit = functions?.prefix { name in
                 remainingByteCount -= name.utf8.count + #""","#.count
@@ -32,16 +32,8 @@ package final class RunnerRegistry: Component {
             }
             self.name = name
             self.caller = caller
-            self.supportsLoginShapes = supportsLoginShapes
             self.functions = namesThatFit?.map(\.printable)
             hasMoreFunctions = remainingByteCount < 0
-        }
-
-        /// The runner without what its upgrade changes.
-        fileprivate var identity: Runner {
-            var runner = self
-            runner.supportsLoginShapes = nil
-            return runner
         }
     }
 
@@ -82,20 +74,16 @@ package final class RunnerRegistry: Component {
     }
 
     /// Returns the account's runners that have polled any node, most recent first. A runner that has moved to another
-    /// node, or was upgraded, appears once. `isComplete` is false if a node did not respond.
+    /// node appears once. `isComplete` is false if a node did not respond.
     func recentActivity(of account: AccountID) async throws -> (sightings: [RunnerActivity], isComplete: Bool) {
         let peerActivity = try await broadcastToPeers(ByteBuffer(string: account.description))
             .map { $0.flatMap { try? JSONDecoder().decode([RunnerActivity].self, from: Data($0.readableBytesView)) } }
         var seenRunners: Set<Runner> = []
         let allActivity = (localActivity(of: account) + peerActivity.flatMap { $0 ?? [] }).sorted {
-            ($0.secondsAgo, $0.runner.supportsLoginShapes == true ? 0 : 1) < (
-                $1.secondsAgo, $1.runner.supportsLoginShapes == true ? 0 : 1
-            )
+            $0.secondsAgo < $1.secondsAgo
         }
         return (
-            Array(
-                allActivity.filter { seenRunners.insert($0.runner.identity).inserted }.prefix(Self.runnersPerAccountMax)
-            ),
+            Array(allActivity.filter { seenRunners.insert($0.runner).inserted }.prefix(Self.runnersPerAccountMax)),
             peerActivity.allSatisfy { $0 != nil }
         )
     }

@@ -16,8 +16,6 @@ struct StepVersions {
     private var isEdited = false
     /// Whether `version` belongs to a personal login, and somebody other than this rotation's function has written it.
     private var isForeign = false
-    /// The steps in which a runner that writes no revisions would act on a version that an edit has made doubtful.
-    private(set) var stepsNeedingRevision: [RotationStep] = []
 
     /// - Parameter author: The ARN under which the function writes versions.
     init(token: VersionID, of secret: SecretAddress, author: String, in store: StateStore) throws {
@@ -40,12 +38,8 @@ struct StepVersions {
             if isForeign { revisionPrefix = PendingRevision.idPrefix(for: token.rawValue) }
         }
         abandonedVersions = rotation.abandonedRotationEvents.map(\.token) + (version == token ? [] : [token])
-        guard level >= .v0_12, let current, let pending else { return }
+        guard let current, let pending else { return }
         isEdited = current.createdAt > pending.createdAt
-        if isEdited, !rotation.hasSetPassword { stepsNeedingRevision.append(.setSecret) }
-        if let tested = rotation.events.last(where: { $0.kind == .stepDone }), isEdited, current.createdAt > tested.at {
-            stepsNeedingRevision.append(.finishSecret)
-        }
         // A version that somebody has staged by hand may differ on purpose, so only an edit revises it.
         let isRolledBack = record.version(labelled: .previous).map { $0.createdAt > current.createdAt } == true
         let isStaged = pending.createdAt < run.startedAt && !isEdited && !isRolledBack

@@ -58,7 +58,7 @@ struct RotationView: Encodable {
     let events: [Event]
     /// Nil unless all rotations are paused after a restore.
     let clusterPaused: Bool?
-    /// Why they are paused, and the fix. Nodes before release 0.13.0 do not tell.
+    /// Why they are paused, and the fix.
     let clusterPauseNotice: String?
     /// Nil unless a check is pending or running alongside a failed rotation.
     let checking: Bool?
@@ -156,9 +156,7 @@ struct RotationView: Encodable {
         return words.compactMap { $0 }.joined(separator: ", ")
     }
 
-    private var pauseNotice: String {
-        clusterPaused == nil ? "" : "\n\(clusterPauseNotice?.asOneLine ?? RotationCapability.pauseNotice)\n"
-    }
+    private var pauseNotice: String { clusterPauseNotice.map { "\n\($0.asOneLine)\n" } ?? "" }
 
     private var lockoutDescription: String? {
         guard lockedOut != nil else { return nil }

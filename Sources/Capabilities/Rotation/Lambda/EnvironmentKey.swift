@@ -9,7 +9,7 @@ internal import Keyring
 internal import Policies
 internal import State
 
-/// A function's KMS key (`KMSKeyArn`), and its environment variables encrypted under that key. Since release 0.9.
+/// A function's KMS key (`KMSKeyArn`), and its environment variables encrypted under that key.
 ///
 /// As in AWS, callers need `kms:Encrypt` to set the variables and `kms:Decrypt` to see them. The function needs no
 /// permission of its own, but it cannot run if its role is explicitly denied or the key is not enabled.
@@ -21,11 +21,6 @@ struct EnvironmentKey: Codable, Sendable {
 
     init(_ arn: String, encrypting variables: [String: String], of function: FunctionARN, _ call: Call) throws(APIError)
     {
-        // Refused until the upgrade is complete, because nodes of the previous release would run the function without
-        // its variables.
-        guard try call.store.runQuery({ try $0.level() }) >= .v0_9 else {
-            throw .invalidValue("A function can have a KMSKeyArn once the upgrade to release 0.9.0 is complete.")
-        }
         guard arn.hasPrefix("arn:"), let name = try? call.keyName(arn), name.account == function.key.account else {
             throw .invalidValue("KMSKeyArn must be the ARN of a KMS key of this account and region.")
         }

@@ -83,22 +83,13 @@ struct FunctionSettings: InputStructure {
         content.description = description ?? content.description
         content.timeoutSeconds = timeoutSeconds ?? content.timeoutSeconds
         content.memoryMegabytes = memoryMegabytes ?? content.memoryMegabytes
-        // These settings are stored only once the upgrade is complete, because a node of the previous release would
-        // erase them the next time it changed the function.
-        if try call.store.runQuery({ try $0.level() }) >= .v0_9 {
-            content.inertSettings = inertSettings.merged(with: content.inertSettings)
-        }
+        content.inertSettings = inertSettings.merged(with: content.inertSettings)
         content.changedAt = call.epochMilliseconds
         if isImage, content.runtime.isEmpty { throw .noCode }
         try Self.checkRuntimeAndHandler(of: content, hasCode: hasCode)
-        if DatabaseFunctionKind(handler: content.handler) == .endsPersonalLogin,
-            try call.store.runQuery({ try $0.level() }) < .v0_12
-        {
-            throw .invalidValue("Personal logins need release 0.12.0 on every node. Finish the upgrade first.")
-        }
         try Self.checkEnvironment(environment ?? [:])
         function.content = content
-        try function.checkLoginShape(in: environment ?? content.environment, call)
+        try function.checkLoginShape(in: environment ?? content.environment)
         try function.setEnvironment(environment, keyARN: keyARN, call)
         if role != nil { _ = try FunctionRole(of: function, call) }
     }

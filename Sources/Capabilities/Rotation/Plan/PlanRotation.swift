@@ -71,8 +71,8 @@ enum PlanRotation: Operation {
         let situation = try await secrets.perform { try $0.read { try RotationSituation(of: arn, in: $0) } }
         let runners = try await call.services.state.component(RunnerRegistry.self).recentActivity(of: call.account)
         var planner = RotationPlanner(
-            arn, value: value.bytes, input, situation: try situation.requireWritable(), runners: runners.sightings,
-            secrets: secrets)
+            arn, value: value.bytes, input, situation: try situation.requireWritable(),
+            hasRunner: !runners.sightings.isEmpty, secrets: secrets)
         return try await planner.plan()
     }
 }

@@ -8,13 +8,9 @@ internal import ValueScanning
 
 /// Makes the plan for one secret. It reads as few other secrets as it can, since each read counts as an access.
 struct RotationPlanner {
-    /// A runner that has not polled for this long is taken to be stopped.
-    private static let runnerSecondsMax: Int64 = 60
-
     private let value: SecretBytes
     private let input: PlanRotation.Input
     private let situation: RotationSituation
-    private let runners: [RunnerRegistry.RunnerActivity]
     private var secrets: ReadableSecrets
     private var result: RotationPlan
 
@@ -23,15 +19,14 @@ struct RotationPlanner {
 
     init(
         _ arn: SecretARN, value: SecretBytes, _ input: PlanRotation.Input, situation: RotationSituation,
-        runners: [RunnerRegistry.RunnerActivity], secrets: ReadableSecrets
+        hasRunner: Bool, secrets: ReadableSecrets
     ) {
         self.value = value
         self.input = input
         self.situation = situation
-        self.runners = runners
         self.secrets = secrets
         result = RotationPlan(arn: arn)
-        result.hasRunner = !runners.isEmpty
+        result.hasRunner = hasRunner
     }
 
     mutating func plan() async throws -> RotationPlan {
@@ -172,7 +167,7 @@ struct RotationPlanner {
     /// Compares the secret's other members, its folder, and its namesakes on the same server.
     private mutating func findCopies(of login: DatabaseLogin, _ shape: inout LoginShape) async throws {
         let members = try shape.staleMembers(of: value)
-        // A plain JSON login keeps a function that runners of any release can run.
+        // A plain JSON login keeps a function without variables.
         if !shape.variables.isEmpty {
             shape.sources.ignored += members.map { String($0.prefix { $0 != "#" }) }.filter { !$0.contains(",") }
         }
@@ -214,18 +209,6 @@ struct RotationPlanner {
         if situation.hasPendingPassword, let present, present.kind != function.kind || present.shape?.form != shape.form
         {
             throw LoginRefusal(.unfinished, "A rotation is under way, and the database may have its password already.")
-        }
-        guard !shape.variables.isEmpty else { return }
-        guard situation.level >= .v0_13 else { throw LoginRefusal(.upgrade, LambdaFunction.loginShapeNeedsUpgrade) }
-        let older = runners.filter {
-            $0.secondsAgo < Self.runnerSecondsMax && $0.runner.supportsLoginShapes != true
-                && ($0.runner.functions?.contains(function.name) ?? true)
-        }
-        guard older.isEmpty else {
-            throw LoginRefusal(
-                .upgrade,
-                "These runners are older than release 0.13.0: \(older.map(\.runner.name).joined(separator: ", ")). Upgrade "
-                    + "them, or stop them and wait for a minute.")
         }
     }
 }

@@ -5,9 +5,8 @@ internal import RotationClient
 internal import Secrets
 internal import State
 
-/// What a plan needs to know of the cluster and of the secret's present rotation.
+/// What a plan needs to know of the secret's present rotation.
 struct RotationSituation: Sendable {
-    let level: FeatureLevel
     private(set) var function: PresentFunction?
     /// Whether a rotation has written a password that is not current yet.
     let hasPendingPassword: Bool
@@ -17,7 +16,6 @@ struct RotationSituation: Sendable {
         let address = SecretAddress(key: arn.secretKey, suffix: arn.suffix)
         let record = try store.secrets.record(at: address)
         let rotation = try record.map { try store.rotations.report(of: $0).rotation }
-        level = try store.level()
         hasPendingPassword = rotation?.run?.isTest != true && record?.unfinishedVersion != nil
         refusal = record == nil ? .secretNotFound : record?.readOnlyRefusal
         guard let source = rotation?.functionSource else { return }

@@ -6,7 +6,7 @@ import State
 package struct ReplicatedRotation: Equatable, Sendable {
     package var settings: RotationSettings
     var lastRotatedAt: Timestamp?
-    /// Whether the primary has a ``Dormancy``. Sent only to regions at level `.v0_10` or later.
+    /// Whether the primary has a ``Dormancy``.
     package var isDormant = false
 }
 

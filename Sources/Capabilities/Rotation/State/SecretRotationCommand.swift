@@ -30,16 +30,6 @@ extension SecretRotationCommand: StateCommand {
         bytes.write(command)
     }
 
-    package var level: FeatureLevel {
-        switch command {
-        case .test(_, let copy), .rotate(_, _, .later(let copy?)): max(copy.level, .v0_5)
-        case .rotate, .cancel, .retry, .abandon, .startIfDue: .v0_5
-        case .beginCheck: .v0_9
-        case .checkLogin, .resumeDormant: .v0_10
-        case .reschedule: .v0_12
-        }
-    }
-
     package func effects(in schema: Schema) -> CommandEffects {
         let permissionChange: CommandEffects.PermissionChange =
             switch command {

@@ -6,7 +6,7 @@ package import State
 /// Requests login checks for a set of rotations, and reports on them. The checks are replicated state, so they
 /// continue when the caller or its node is gone.
 package enum LoginChecks {
-    /// Holds the rotations of `secrets`, and queues a check of each login. Safe to repeat. Needs level `.v0_10`.
+    /// Holds the rotations of `secrets`, and queues a check of each login. Safe to repeat.
     ///
     /// - Returns: Whether every request was applied.
     package static func request(for secrets: [SecretARN], with state: StateHandle) async -> Bool {

@@ -22,8 +22,7 @@ struct Rescheduler: LeaderTask {
                 nextSearch = now
                 interval = Self.searchMillisecondsMin
             }
-            guard now >= nextSearch, try state.store.level() >= .v0_12, try state.store.permissions().write.isAllowed
-            else { return }
+            guard now >= nextSearch, try state.store.permissions().write.isAllowed else { return }
             let commands = try state.store.rotations.reschedulingCommands(at: now)
             for start in stride(from: 0, to: commands.count, by: Self.proposalsMax) {
                 // The next search finds a refused one again, such as a secret that a switch-over has fenced.

@@ -11,7 +11,6 @@ struct CloseClusterRequest: AdminRequest {
 
     func answer(on node: NodeContext) async throws -> ClosingReport {
         let handler = try node.sealHandler
-        try handler.requireFeatureLevel()
         var report = try await handler.closer.closeAll(node.member)
         report.stopLocalNode = { _ in handler.closer.stopIfClosed() }
         return report

@@ -19,12 +19,6 @@ struct SealHandler: Sendable {
     private var member: ClusterMember { task.member }
     private var keyring: Keyring { task.store.keyring }
 
-    func requireFeatureLevel() throws(CommandFailure) {
-        guard member.node.board.featureLevel >= .v0_6 else {
-            throw CommandFailure("\(ProposalFailure.needsUpgrade)")
-        }
-    }
-
     func seal(named name: String) throws(CommandFailure) -> Seal {
         let seals = keyring.seals
         guard let seal = seals.first(where: { $0.label.name == name }) else {
@@ -48,7 +42,6 @@ struct SealHandler: Sendable {
     private func performChange(_ change: () async throws -> Void) async throws {
         try await task.withExclusiveAccess {
             try await member.catchUp()
-            try requireFeatureLevel()
             try await task.syncSharedSeals()
             try await change()
             try await task.syncSharedSeals()

@@ -20,12 +20,6 @@ extension SealCommand: StateCommand {
         bytes.write(self)
     }
 
-    package var level: FeatureLevel {
-        switch self {
-        case .setOwnSeals, .addShared, .removeShared, .close: .v0_6
-        }
-    }
-
     package func effects(in schema: Schema) -> CommandEffects { .none }
     package var lowDiskExemption: Revocation? { nil }
     package var requiresConfirmedTime: Bool { true }

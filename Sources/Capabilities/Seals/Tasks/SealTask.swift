@@ -78,7 +78,7 @@ final class SealTask: Sendable {
     private func reportOwnSeals() async throws -> Bool {
         let id = member.node.id
         let recordedSeals = try SealRecord.current(in: store).ownSealsByNode[member.node.id]
-        guard member.node.board.featureLevel >= .v0_6, recordedSeals != ownSeals else { return false }
+        guard recordedSeals != ownSeals else { return false }
         try await member.proposeAndWait(.seals(.setOwnSeals(id, ownSeals))).throwIfRefused()
         return true
     }

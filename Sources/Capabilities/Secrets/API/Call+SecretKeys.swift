@@ -30,8 +30,7 @@ extension Call {
             }
         } catch {
             guard error.code == .kms(.notFound) else { throw error }
-            let level = try store.runQuery { try $0.level() }
-            if level < .v0_6 || text == legacyKeyID { return nil }
+            if text == legacyKeyID { return nil }
             guard name?.account ?? account == account else { throw .keyNotAllowed }
             throw wrapKMSError(error, as: .invalidParameter, "The operation failed because of an invalid KMS key:")
         }

@@ -19,14 +19,8 @@ package import State
 /// used.
 package struct ValueCipher: Sendable {
     private let keyring: Keyring
-    private let level: @Sendable () -> FeatureLevel
 
-    /// - Parameter level: The feature level of the cluster that receives the new versions. Called only for a value that
-    ///   has an ``Expiry`` or an author.
-    package init(_ keyring: Keyring, level: @escaping @Sendable () -> FeatureLevel) {
-        self.keyring = keyring
-        self.level = level
-    }
+    package init(_ keyring: Keyring) { self.keyring = keyring }
 
     // MARK: Encrypting
 
@@ -39,8 +33,6 @@ package struct ValueCipher: Sendable {
         _ id: VersionID, _ value: (kind: ValueKind, bytes: SecretBytes), of secret: SecretARN, at time: Timestamp,
         under material: KeyMaterial? = nil, by author: String? = nil
     ) -> NewVersion {
-        let expiry = Expiry(of: value.bytes, writtenAt: time)
-        let storesExpiryAndAuthor = (expiry != nil || author != nil) && level() >= .v0_9
         let context = ValueContext(arn: secret.description, id, value.kind, createdAt: time)
         return NewVersion(
             id: id, kind: value.kind, value: keyring.encrypt(value.bytes, for: context, under: material),
@@ -48,7 +40,7 @@ package struct ValueCipher: Sendable {
                 value.bytes, account: secret.account.description, name: secret.name.rawValue,
                 versionID: context.versionID,
                 kind: value.kind),
-            expiry: storesExpiryAndAuthor ? expiry : nil, author: storesExpiryAndAuthor ? author : nil)
+            expiry: Expiry(of: value.bytes, writtenAt: time), author: author)
     }
 
     /// Copies a stored value into a new version of the same secret, under the same key.
@@ -117,7 +109,7 @@ package struct ValueCipher: Sendable {
 }
 
 extension SecretQueries {
-    package var valueCipher: ValueCipher { ValueCipher(store.keyring) { (try? store.level()) ?? .v0_1 } }
+    package var valueCipher: ValueCipher { ValueCipher(store.keyring) }
 }
 
 extension StoredVersion {

@@ -22,7 +22,7 @@ package struct WholeSecret: Sendable {
     /// Decrypts one version's value, even if its KMS key is disabled. Returns nil if that key is deleted.
     package func plaintext(of id: VersionID, with keyring: Keyring) throws(KeyringError) -> SecretBytes? {
         guard let (version, value, material) = values.first(where: { $0.version.id == id }) else { return nil }
-        return try ValueCipher(keyring) { .newest }.plaintext(
+        return try ValueCipher(keyring).plaintext(
             of: value, version: id, kind: version.kind, createdAt: version.createdAt, in: arn, under: material)
     }
 
@@ -30,7 +30,7 @@ package struct WholeSecret: Sendable {
     ///
     /// - Throws: `KeyringError`, or any error from `body`.
     package func forEachPlaintext(with keyring: Keyring, _ body: (SecretVersion, SecretBytes) throws -> Void) throws {
-        let cipher = ValueCipher(keyring) { .newest }
+        let cipher = ValueCipher(keyring)
         for (version, value, material) in values {
             let bytes = try cipher.plaintext(
                 of: value, version: version.id, kind: version.kind, createdAt: version.createdAt, in: arn,

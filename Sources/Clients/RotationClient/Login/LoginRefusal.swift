@@ -9,7 +9,6 @@ package struct LoginRefusal: Error, Equatable, Sendable {
         case engine, host, user, tls, administrator
         /// Consent that the copies of the password go stale.
         case copies
-        case upgrade
         /// The end of the rotation that is under way.
         case unfinished
     }

@@ -25,7 +25,7 @@ extension LoginShape {
         administrator = variables[BuiltInFunction.administratorVariable]
     }
 
-    /// Empty for a plain JSON login, which runners of any release can rotate.
+    /// Empty for a plain JSON login.
     package var variables: [String: String] {
         guard self != LoginShape(form: .json) else { return [:] }
         return [

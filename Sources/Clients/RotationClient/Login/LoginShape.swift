@@ -191,7 +191,7 @@ package struct LoginShape: Equatable, Sendable {
             switch form {
             case .url: try DatabaseURL(value).writing(user: user, password: password)
             case .password: value.replacing([(0..<value.withoutFinalLineBreak.count, password)])
-            // Runners before release 0.13.0 cannot read a pending version that has a byte order mark.
+            // Strict JSON parsers refuse a byte order mark.
             case .json: try writeMembers(user: user, password: password, into: value.withoutByteOrderMark)
             case .members: try writeMembers(user: user, password: password, into: value)
             }

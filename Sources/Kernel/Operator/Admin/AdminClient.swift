@@ -26,15 +26,6 @@ package struct AdminClient: AdminSender, Sendable {
         try beginRequest(request).readBody(onChunk)
     }
 
-    /// Sends a request as the line that `admin-requests.tsv` pins, and returns the response body. Only for a module
-    /// that cannot import the request's type.
-    package func send(pinnedLine line: StaticString, timeoutSeconds: Int) throws -> SecretBytes {
-        var body: [UInt8] = []
-        defer { body.withUnsafeMutableBytes { wipe($0) } }
-        try beginRequest(line: Array("\(line)".utf8), timeoutSeconds: timeoutSeconds).readBody { body += $0 }
-        return SecretBytes(copying: body.span.bytes)
-    }
-
     /// Sends a request, and reads the result line that says whether the node accepted it.
     ///
     /// - Returns: The response, positioned at the start of its body.

@@ -99,7 +99,7 @@ struct PlanView {
                     + (canMergeCopies ? ", or \(singleSecretAdvice)" : ".")
             case .unfinished:
                 "Finish it with 'conclave secret rotate \(name)\(ConnectionFlags().suffix)', or end it with 'conclave rotation abandon \(name)\(ConnectionFlags().suffix)'."
-            case .upgrade, nil: nil
+            case nil: nil
             }
         return [refusal?["Message"]?.text?.asOneLine, remedy].compactMap { $0 }.joined(separator: "\n")
     }

@@ -98,11 +98,6 @@ struct RotationSetup {
             options.write(to: &json)
             json.member("AllowCopies", allowsCopies || options.allowCopies)
         }
-        guard answer.code != "UnknownOperationException" else {
-            throw CommandFailure(
-                "this node is older than release 0.13.0, and rotates only a JSON login with an 'engine'. Upgrade the "
-                    + "cluster, or give --function")
-        }
         return PlanView(json: try answer.successBody())
     }
 

@@ -30,7 +30,7 @@ extension TrailCopies {
                 for file in try copy.reader.files()
                 where file.firstRecord != open && copy.directory.compressedByteCount(of: file) == nil {
                     guard .now < deadline else { return }
-                    try copy.directory.compressFile(file, with: .zstd, at: time)
+                    try copy.directory.compressFile(file, at: time)
                 }
                 copy.state.withLock { $0.needsCompression = false }
             }

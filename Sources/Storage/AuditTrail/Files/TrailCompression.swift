@@ -3,33 +3,24 @@ internal import CZstd
 
 /// The compression format of a closed file. The raw value is the file's magic prefix.
 package enum TrailCompression: String, Sendable {
-    /// RFC 1950. The format that releases before 0.8.0 read.
+    /// RFC 1950. Only read: releases before 0.8.0 wrote it.
     case zlib = "conclave-packed1"
     /// RFC 8878. Takes a quarter of zlib's time and produces smaller files.
     case zstd = "conclave-packed2"
 
-    /// - Returns: The compressed bytes, or nil if memory runs out.
-    func compress(_ plain: UnsafeRawBufferPointer) -> [UInt8]? {
-        let capacity = self == .zlib ? Int(compressBound(uLong(plain.count))) : ZSTD_compressBound(plain.count)
+    /// - Returns: The bytes in the format ``zstd``, or nil if memory runs out.
+    static func compress(_ plain: UnsafeRawBufferPointer) -> [UInt8]? {
+        guard let context = ZSTD_createCCtx() else { return nil }
+        defer { ZSTD_freeCCtx(context) }
+        // Finds the matches of level 1, but skips the entropy coding of literals, which are mostly random IDs and
+        // hashes.
+        ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, -1)
+        ZSTD_CCtx_setParameter(context, ZSTD_c_hashLog, 14)
+        ZSTD_CCtx_setParameter(context, ZSTD_c_minMatch, 7)
+        let capacity = ZSTD_compressBound(plain.count)
         let compressed = [UInt8](unsafeUninitializedCapacity: capacity) { buffer, count in
-            switch self {
-            case .zlib:
-                var length = uLongf(capacity)
-                let source = plain.baseAddress?.assumingMemoryBound(to: UInt8.self)
-                if compress2(buffer.baseAddress, &length, source, uLong(plain.count), Z_BEST_SPEED) == Z_OK {
-                    count = Int(length)
-                }
-            case .zstd:
-                guard let context = ZSTD_createCCtx() else { return }
-                defer { ZSTD_freeCCtx(context) }
-                // Finds the matches of level 1, but skips the entropy coding of literals, which are mostly random IDs
-                // and hashes.
-                ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, -1)
-                ZSTD_CCtx_setParameter(context, ZSTD_c_hashLog, 14)
-                ZSTD_CCtx_setParameter(context, ZSTD_c_minMatch, 7)
-                let length = ZSTD_compress2(context, buffer.baseAddress, capacity, plain.baseAddress, plain.count)
-                if ZSTD_isError(length) == 0 { count = length }
-            }
+            let length = ZSTD_compress2(context, buffer.baseAddress, capacity, plain.baseAddress, plain.count)
+            if ZSTD_isError(length) == 0 { count = length }
         }
         return compressed.isEmpty ? nil : compressed
     }

@@ -168,18 +168,20 @@ final class TrailDirectory: Sendable {
     }
 
     /// Compresses a closed file unchanged, including any damage.
-    func compressFile(_ file: TrailFile, with compression: TrailCompression, at time: Int64) throws {
-        try rewriteLock.withLock { _ in try compressLocked(file, with: compression, at: time) }
+    func compressFile(_ file: TrailFile, at time: Int64) throws {
+        try rewriteLock.withLock { _ in try compressLocked(file, at: time) }
     }
 
-    private func compressLocked(_ file: TrailFile, with compression: TrailCompression, at time: Int64) throws {
+    private func compressLocked(_ file: TrailFile, at time: Int64) throws {
         let content = try content(of: file)
         guard
-            let compressed = content.bytes.withUnsafeBytes({ compression.compress($0.part(0, content.usedByteCount)) })
+            let compressed = content.bytes.withUnsafeBytes({
+                TrailCompression.compress($0.part(0, content.usedByteCount))
+            })
         else {
             throw FileFailure(operation: .write, path: path(file.firstRecord, "packed"), errno: ENOMEM)
         }
-        var bytes = Array(compression.rawValue.utf8)
+        var bytes = Array(TrailCompression.zstd.rawValue.utf8)
         bytes.write(
             field: FileSummary(of: content, compressedByteCount: Int64(compressed.count), at: time, key).encode(
                 for: file, key),

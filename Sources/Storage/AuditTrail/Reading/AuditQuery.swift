@@ -15,10 +15,9 @@ package struct AuditQuery: Codable, Sendable {
     /// A record must match at least one term of each clause.
     private var clauses: [[Term]] = []
     /// Like `clauses`, but with wildcards. A file's summary indexes whole values only, so patterns cannot exclude a
-    /// file. A node of release 0.8.0 ignores them and returns more records, so the caller must check each record again.
+    /// file.
     private var patterns: [[PatternTerm]]?
-    /// A record must match the values and patterns of at least one query of each group. Nodes before release 0.11.0
-    /// ignore this and ``requests``, so the caller must check each record again.
+    /// A record must match the values and patterns of at least one query of each group.
     private var alternatives: [[AuditQuery]]?
     /// The request IDs of which the record must have one.
     package var requests: [AuditID]?
@@ -63,15 +62,6 @@ package struct AuditQuery: Codable, Sendable {
         var group = Array(repeating: AuditQuery(), count: values.count)
         for index in values.indices { try restrict(&group[index], values[index]) }
         alternatives = (alternatives ?? []) + [group]
-        // What nodes of earlier releases can apply. It is exact if each restriction is one clause.
-        let terms = group.compactMap(\.firstClauseAsPatterns)
-        if terms.count == group.count { patterns = (patterns ?? []) + [Array(terms.joined())] }
-    }
-
-    private var firstClauseAsPatterns: [PatternTerm]? {
-        // A value with a wildcard would become a pattern of unlimited length.
-        let clause = clauses.first { !$0.contains { TextPattern.hasWildcard($0.text) } }
-        return patterns?.first ?? clause?.map { PatternTerm(field: $0.field, pattern: TextPattern($0.text)) }
     }
 
     package func matches(requestID: AuditID?) -> Bool {

@@ -9,8 +9,7 @@ package protocol ReadingStep: Codable, Sendable {
     /// At the end of a forward read: the first record number that the chain does not have.
     var end: UInt64? { get }
     var hasDamage: Bool? { get }
-    /// Whether the step skipped records whose loss an operator has accepted. That does not count as damage. Nil from a
-    /// node before release 0.10.0.
+    /// Whether the step skipped records whose loss an operator has accepted. That does not count as damage.
     var hasAcceptedLoss: Bool? { get }
 
     /// Marks the step as not final: reading continues at `record`, from other files.

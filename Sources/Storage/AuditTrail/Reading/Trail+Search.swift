@@ -23,7 +23,7 @@ package struct AuditPage: ReadingStep {
     package private(set) var next: UInt64
     /// Whether there are currently no more records.
     package private(set) var isLast: Bool
-    /// Whether damaged records were skipped. Nil from a node before release 0.9.0.
+    /// Whether damaged records were skipped.
     package let hasDamage: Bool?
     package fileprivate(set) var hasAcceptedLoss: Bool?
     package var origin: UInt64?

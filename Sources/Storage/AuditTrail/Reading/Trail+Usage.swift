@@ -41,14 +41,13 @@ package struct AuditTally: ReadingStep {
     /// What precedes a parameter's ARN in the recorded encryption context of a call to KMS.
     package static let parameterContextStart = #""PARAMETER_ARN":""#
 
-    /// Nil from a node before release 0.11.0.
     fileprivate var substitutes: [Substitute]?
     package fileprivate(set) var readings: [SecretRead: Sum] = [:]
     package fileprivate(set) var calls: [AccountDay: Int] = [:]
     /// The record number at which the next step starts; nil at the end.
     package fileprivate(set) var next: UInt64?
     package fileprivate(set) var end: UInt64?
-    /// Whether damaged records were skipped. Nil from a node of release 0.8.0.
+    /// Whether damaged records were skipped.
     package fileprivate(set) var hasDamage: Bool?
     package fileprivate(set) var hasAcceptedLoss: Bool?
     package var origin: UInt64?

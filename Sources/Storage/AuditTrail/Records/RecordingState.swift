@@ -24,11 +24,10 @@ package final class RecordingState: Sendable {
     package static let leaseSeconds = 10
     private static let on = -1
     private static let unconfirmed = 0
-    private static let offIndefinitely = Int.max
 
     /// Whether the node's own setting forces auditing on, regardless of the cluster's switch.
     package let isForcedOn: Bool
-    /// The ``BootTime`` in seconds at which the lease ends, or one of the three constants above.
+    /// The ``BootTime`` in seconds at which the lease ends, or one of the two constants above.
     private let offUntilSeconds: Atomic<Int>
     private let appliedSwitchIndexValue = Atomic<UInt64>(0)
 
@@ -57,17 +56,5 @@ package final class RecordingState: Sendable {
     /// - Parameter requestTime: A time taken before the quorum was queried.
     package func switchOff(confirmedAfter requestTime: BootTime) {
         offUntilSeconds.store(requestTime.seconds + Self.leaseSeconds, ordering: .sequentiallyConsistent)
-    }
-
-    /// Switches off without a lease, for a cluster whose feature level has no audit switch yet.
-    package func switchOffIndefinitely() {
-        offUntilSeconds.store(Self.offIndefinitely, ordering: .sequentiallyConsistent)
-    }
-
-    /// Ends ``switchOffIndefinitely()`` once the cluster has an audit switch.
-    package func beginLease() {
-        if offUntilSeconds.load(ordering: .sequentiallyConsistent) == Self.offIndefinitely {
-            switchOff(confirmedAfter: .now)
-        }
     }
 }

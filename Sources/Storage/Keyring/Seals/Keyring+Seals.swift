@@ -7,7 +7,7 @@ extension Keyring {
     /// The root key, for commands that run on the node's machine; see ``SealedKeyring/open(root:)``.
     package var rootKeyForOperator: SecretBytes { rootKey }
 
-    /// Rewrites the file with a new list of seals, in a format that releases before 0.6.0 cannot read.
+    /// Rewrites the file with a new list of seals.
     ///
     /// - Throws: ``KeyringError/file(_:)`` if the file cannot be written or no seal would remain. Nothing is changed in
     ///   that case.

@@ -77,14 +77,14 @@ struct SealSlots {
 }
 
 extension KeyringFile {
-    /// Encrypts the root key under a node's initial seal, in the format that every release can read.
+    /// Encrypts the root key under a node's initial seal, in the format for a single seal.
     mutating func seal(_ root: SecretBytes, underInitial key: SealKey) {
         sealKind = SealLabel.initial.kind
         sealedRootKey = key.wrap(root, context: sealContext)
         seals = [Seal(.initial, recipient: key.recipient)]
     }
 
-    /// Encrypts the root key under exactly these seals, in a format that releases before 0.6.0 cannot read.
+    /// Encrypts the root key under exactly these seals, in the format for several seals.
     mutating func seal(_ root: SecretBytes, under seals: [Seal]) {
         sealKind = SealSlots.kind
         sealedRootKey = SealSlots(seals, root: root, context: sealContext).encode()

@@ -99,15 +99,12 @@ struct ExpiryValueTests {
         ])
     func invalidTags(text: String) { #expect(ExpiryTag(text) == .invalid) }
 
-    @Test("no expiry is proposed before the cluster's level supports it", arguments: [FeatureLevel.v0_8, .v0_9])
-    func level(level: FeatureLevel) throws {
-        let fixture = try StoreFixture(layout: level)
+    @Test("a new version has the expiry of its value")
+    func newVersion() throws {
+        let fixture = try StoreFixture()
         let value = SecretBytes(copying: Self.certificate.utf8.span.bytes)
         let version = fixture.store.secrets.valueCipher.newVersion(
             VersionID("v"), (.string, value), of: SecretReference.of("s").arn, at: fixture.now)
-        #expect((version.expiry != nil) == (level == .v0_9))
-        #expect(
-            Command.putSecretValue(PutSecretValue(secret: .of("s"), version: version)).level
-                == (level == .v0_9 ? .v0_9 : .v0_1))
+        #expect(version.expiry != nil)
     }
 }

@@ -150,12 +150,10 @@ struct SearchTests {
         #expect(SecretNameIndex.namePrefix(ofNamesIn: Array(literal.utf8)) == name.map { Array($0.utf8) })
     }
 
-    @Test("a version keeps its author when it loses its labels, and a command with an author needs release 0.9")
+    @Test("a version keeps its author when it loses its labels")
     func authors() throws {
         var version = NewVersion.of("v1", "v", in: "s")
-        #expect(SecretCommand.createSecret(CreateSecret(secret: .of("s"), tags: [], version: version)).level == .v0_1)
         version.author = "arn:aws:iam::123456789012:user/ana"
-        #expect(SecretCommand.createSecret(CreateSecret(secret: .of("s"), tags: [], version: version)).level == .v0_9)
         try fixture.apply(.createSecret(CreateSecret(secret: .of("s"), tags: [], version: version)))
         for token in ["v2", "v3"] { _ = try fixture.put("s", token) }
         let key = SecretKey(account: StoreFixture.account, name: SecretReference.of("s").name)

@@ -69,7 +69,7 @@ struct BackupTests {
     func drill() throws {
         let text = SecretBytes(copying: "x".utf8.span.bytes)
         for token in ["v1", "v2"] {
-            let cipher = ValueCipher(keyring) { .newest }
+            let cipher = ValueCipher(keyring)
             let version = cipher.newVersion(VersionID(token), (.string, text), of: SecretReference.of("r").arn, at: source.now)
             let command: Command =
                 token == "v1" ? .createSecret(CreateSecret(secret: .of("r"), version: version)) : .putSecretValue(PutSecretValue(secret: .of("r"), version: version))

@@ -83,7 +83,7 @@ package struct RemoteKeyMatches {
     package typealias Key = (target: RemoteAliasTarget, copy: KeyCopy?)
 
     let keys: [Key]
-    /// Whether the region has sent a ``KeyCopy`` of each of its keys. That needs ``FeatureLevel/v0_11`` in both.
+    /// Whether the region has sent a ``KeyCopy`` of each of its keys.
     let areCopied: Bool
     let areUnusable: Bool
 

@@ -83,9 +83,6 @@ extension KMS {
                 try call.authorize(Action("kms:TagResource"), on: target(of: input, call))
             }
             let spec = try validatedSpec(input)
-            if spec != .symmetric, try call.store.runQuery({ try $0.level() }) < .v0_12 {
-                throw .unsupportedByKMS("the KeySpec \(spec.name) until its upgrade to release 0.12.0 is complete")
-            }
             let basis = try call.services.authorizer.permissions(of: call).basis
             let inventory = call.services.keys.inventory
             // The two default keys do not count against the limit.

@@ -11,15 +11,6 @@ extension Command {
 extension FunctionCommand: StateCommand {
     package static let tags = [22]
 
-    package var level: FeatureLevel {
-        switch self {
-        case .putCode, .dropUpload, .putFunction, .invoke, .claimInvocation, .completeInvocation, .expireInvocation,
-            .removeInvocation:
-            .v0_5
-        case .resumeAllRotations: .v0_9
-        }
-    }
-
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
         // Authorization reads a function's policy without waiting for a commit, so the change must be committed before

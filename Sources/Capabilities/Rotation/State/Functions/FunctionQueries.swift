@@ -75,11 +75,8 @@ package struct FunctionQueries: Sendable {
     ///
     /// - Parameter functions: The function names to include, or nil for all.
     /// - Parameter hold: The steps of the rotations that it holds are skipped.
-    /// - Parameter includingLoginShapes: False for an older runner, which could fail a step after a newer one has
-    ///   changed the password.
     package func waitingInvocations(
-        of account: AccountID, functions: [String]?, limit: Int, hold: (any RotationHold)? = nil,
-        includingLoginShapes: Bool = true
+        of account: AccountID, functions: [String]?, limit: Int, hold: (any RotationHold)? = nil
     ) throws -> [Invocation] {
         try store.environment.read { txn in
             var keys: [InvocationKey] = []
@@ -88,21 +85,12 @@ package struct FunctionQueries: Sendable {
                 account, from: start, limit: limit, hold: hold, in: txn),
                 let name = functionKeys.first?.function
             {
-                if functions?.contains(name) ?? true,
-                    try includingLoginShapes || !hasLoginShape(FunctionKey(account: account, name: name), in: txn)
-                {
-                    keys += functionKeys
-                }
+                if functions?.contains(name) ?? true { keys += functionKeys }
                 let lastKey = InvocationKey(account: account, function: name, number: .max)
                 start = .after(Invocation.key(waiting: lastKey).bytes)
             }
             return try keys.sorted { $0.number < $1.number }.prefix(limit).compactMap { try invocation($0, in: txn) }
         }
-    }
-
-    private func hasLoginShape(_ key: FunctionKey, in txn: borrowing ReadTransaction) throws -> Bool {
-        guard let stored = try store.get(StoredFunction.key(key), in: txn) else { return false }
-        return try LambdaFunction(stored, of: key.account, in: store.scope).hasLoginShape
     }
 
     private func waitingKeysOfNextFunction(

@@ -24,9 +24,6 @@ package struct NewVersion: Equatable, Sendable {
         self.expiry = expiry
         self.author = author
     }
-
-    /// From which on every node can read it.
-    package var level: FeatureLevel { expiry == nil && author == nil ? .v0_1 : .v0_9 }
 }
 
 package struct CreateSecret: Equatable, Sendable {

@@ -5,16 +5,6 @@ package import LMDB
 package import State
 
 extension SecretCommand: StateCommand {
-    package var level: FeatureLevel {
-        switch self {
-        case .createSecret, .putSecretValue, .updateSecret, .updateSecretVersionStage, .deleteSecret, .restoreSecret,
-            .tagResource, .untagResource,
-            .putResourcePolicy, .deleteResourcePolicy, .recordAccess, .purgeDeletedSecret:
-            newVersion?.level ?? .v0_1
-        case .changeSecretKey: max(newVersion?.level ?? .v0_1, .v0_6)
-        }
-    }
-
     package func effects(in schema: Schema) -> CommandEffects {
         let (permissionChange, commitMode): (CommandEffects.PermissionChange, CommandEffects.CommitMode) =
             switch self {
