@@ -1,20 +1,27 @@
-"""Every command, option and metric of the last release still exists."""
+"""Every command, option and metric of the last release still exists, or the changelog names it."""
 
 from __future__ import annotations
 
 import json
+import re
 
 import pytest
 
 from support.marks import LONG
 from support.metric_catalog import declared_names
+from support.node import REPOSITORY
 from support.operator import conclave
-from support.release import FIXTURES
+from support.release import FIXTURES, RELEASED_LEVEL
 
 pytestmark = pytest.mark.about("entrypoint", "kernel")
 
-# One line for each command in the help of a release: its words, and then its options.
-RELEASED = sorted(FIXTURES.glob("*-commands.txt"))
+RELEASE = f"0.{RELEASED_LEVEL + 1}.0"
+
+
+def is_in_changelog(name: str) -> bool:
+    """Whether the section of the next release has the name as code."""
+    section = (REPOSITORY / "CHANGELOG.md").read_text().split("\n## ")[1]
+    return any(f" {name} " in f" {code} " for code in re.findall(r"`([^`]+)`", section))
 
 
 def find(program: dict, words: list[str]) -> dict | None:
@@ -28,17 +35,20 @@ def find(program: dict, words: list[str]) -> dict | None:
 @LONG
 def test_every_released_command_and_option_still_parses() -> None:
     program = json.loads(conclave("--experimental-dump-help").stdout)["command"]
-    lines = sorted({line for file in RELEASED for line in file.read_text().splitlines()})
+    # One line for each command in the release's help: its words, and then its options.
+    lines = (FIXTURES / f"{RELEASE}-commands.txt").read_text().splitlines()
     assert len(lines) > 117
     for line in lines:
         words = [word for word in line.split() if not word.startswith("-")]
         command = find(program, words)
-        assert command, f"'{' '.join(words)}' is gone"
+        if command is None:
+            assert is_in_changelog(" ".join(words)), f"'{' '.join(words)}' is gone"
+            continue
         declared = {name["name"] for argument in command.get("arguments", []) for name in argument.get("names", [])}
         for option in line.split()[len(words) :]:
-            assert option.lstrip("-") in declared, f"{words} has lost {option}"
+            assert option.lstrip("-") in declared or is_in_changelog(option), f"{words} has lost {option}"
 
 
 def test_every_released_metric_still_exists() -> None:
-    released = {name for file in FIXTURES.glob("*-metrics.txt") for name in file.read_text().split()}
-    assert released and released <= declared_names()
+    released = set((FIXTURES / f"{RELEASE}-metrics.txt").read_text().split())
+    assert released and all(map(is_in_changelog, released - declared_names()))

@@ -9,20 +9,24 @@ from pathlib import Path
 
 import pytest
 
+from harness.clock import LIBRARY
+from support import functions, grants
 from support.admin import admin_json, admin_output
 from support.deletions import existing_kinds
 from support.findings import findings_with_code
 from support.identities import client_with_credentials
 from support.keys import new_account_root, outcome
-from support.marks import LONG, long_cases
-from support.node import Node
+from support.marks import LONG
+from support.node import START_SECONDS, Node
 from support.regions import ARRIVES_SECONDS
 from support.release import FIXTURES, RELEASED_LEVEL, unpack
 from support.reverted_backups import FOREIGN, REVERTED, names, newer_backup
+from support.samples.aftermaths import AFTERMATHS, LOGIN, former_member
 from support.samples.incidents import INCIDENTS, audit_sink
-from support.samples.nodes import BACKUP, check_replay, region_nodes, restore
+from support.samples.nodes import BACKUP, region_nodes, restore, start_at
 from support.samples.recoveries import SCENARIOS, wait_for_code
 from support.samples.reports import recovery, without_new_members
+from support.samples.row_types import row_types
 from support.snapshots import schedule
 from support.standby import secret_value, wait_for_value
 from support.waiting import wait_for
@@ -34,18 +38,26 @@ VERSIONS = [f"0.{level + 1}.0" for level in range(10, RELEASED_LEVEL + 1)]
 # Each release with each scenario that its sample has.
 CASES = [(version, name) for version in VERSIONS for name in SCENARIOS]
 CASES += [(version, name) for version in VERSIONS[1:] for name in INCIDENTS]
-QUICK_CASES = [(VERSIONS[-1], "held-resume"), (VERSIONS[-1], "revert-behind-standby")]
+CASES += [(version, name) for version in VERSIONS[2:] for name in AFTERMATHS]
+# As "revert-behind-backup", but held at level 10, which cannot record a revert, so only a note in the backup has it.
+HELD_REVERT = ("0.12.0", "revert-during-held-upgrade")
+CASES.append(HELD_REVERT)
 SINCE_LEVEL_11 = pytest.mark.parametrize("scenario", VERSIONS[1:], indirect=True)
+SINCE_LEVEL_12 = pytest.mark.parametrize("scenario", VERSIONS[2:], indirect=True)
 Scenario = Callable[[str], list[Node]]
 
 
-@pytest.fixture(params=[*long_cases(*VERSIONS[:-1]), VERSIONS[-1]])
+@pytest.fixture(params=VERSIONS)
 def scenario(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Scenario]:
     """Yields a function that returns a scenario's nodes, not yet started."""
     unpack(FIXTURES / f"{request.param}.tar.xz", tmp_path)
-    scenarios = SCENARIOS | INCIDENTS
     with ExitStack() as stack:
-        yield lambda name: stack.enter_context(region_nodes(tmp_path / "recoveries" / name, scenarios[name][1]))
+
+        def nodes(name: str) -> list[Node]:
+            folder = tmp_path / "recoveries" / name
+            return stack.enter_context(region_nodes(folder, list(json.loads((folder / "told.json").read_text()))))
+
+        yield nodes
 
 
 def recorded(node: Node) -> dict:
@@ -65,26 +77,24 @@ def is_compared(node: Node) -> bool:
     return admin_json(node, "operator", "resume", "--dry-run")[0]["regions"][0]["state"] == "compared"
 
 
+def end_hold(node: Node, name: str) -> None:
+    """Ends the hold of a scenario that has one, after asserting that the node does not start with it."""
+    if name.endswith("during-held-upgrade"):
+        assert node.start(wait=False).process.wait(START_SECONDS) == 1
+        assert "cluster upgrade --activate" in node.log_tail()
+        admin_output(node, "cluster", "upgrade", "--activate")
+
+
 def wait_for_user(node: Node, user: str) -> None:
     iam = node.client(service="iam")
     wait_for(lambda: outcome(iam.get_user, UserName=user) == "ok", ARRIVES_SECONDS, f"the user {user}")
-
-
-@pytest.mark.parametrize(
-    "scenario, name",
-    [pytest.param(*case, marks=() if case in QUICK_CASES else LONG) for case in CASES],
-    indirect=["scenario"],
-)
-def test_replaying_an_old_recovery_gives_the_same_state_hash(scenario: Scenario, name: str) -> None:
-    for node in scenario(name):
-        check_replay(node, recorded(node))
-        node.kill()
 
 
 @LONG
 @pytest.mark.parametrize("scenario, name", CASES, indirect=["scenario"])
 def test_old_recovery_survives_the_upgrade_and_a_key_rotation(scenario: Scenario, name: str) -> None:
     for node in scenario(name):
+        end_hold(node, name)
         node.start()
         for command in ("cluster upgrade --activate", "operator rotate-keys", "cluster verify"):
             admin_output(node, *command.split())
@@ -169,12 +179,15 @@ def test_old_revert_is_reported_without_the_standby_and_resumed_with_it(scenario
 
 
 @LONG
-@SINCE_LEVEL_11
-@pytest.mark.parametrize("name", ["revert-behind-backup", "revert-during-held-upgrade"])
+@pytest.mark.parametrize(
+    "scenario, name",
+    [*((version, "revert-behind-backup") for version in VERSIONS[1:]), HELD_REVERT],
+    indirect=["scenario"],
+)
 def test_old_revert_names_what_only_its_backup_has(scenario: Scenario, name: str) -> None:
     (home,) = scenario(name)
+    end_hold(home, name)
     wait_for_code(home.start(), REVERTED)
-    admin_output(home, "cluster", "upgrade", "--activate")
     wait_for_code(home, "rotation-paused")
     assert names(newer_backup(home)["lost"]) == {"lost"}
     admin_output(home, "operator", "resume", "--accept-data-loss")
@@ -243,3 +256,53 @@ def test_records_of_an_old_removed_node_reach_the_sink_from_the_saved_position(s
         wait_for(lambda: "unforwarded" in json.dumps(sink.posted), ARRIVES_SECONDS, "the record", every=0.2)
     places = [record["conclave"] for record in sink.posted if "conclave" in record]
     assert min(place["record"] for place in places if place["node"] == 2) > 1
+
+
+@LONG
+@SINCE_LEVEL_12
+def test_old_former_member_and_its_survivor_each_remember_the_return(scenario: Scenario) -> None:
+    (home,) = scenario("returned-member")
+    former = former_member(home)
+    try:
+        # Only one runs at a time, so each relies on what it has stored.
+        wait_for_code(home.start(), "former-members-returned")
+        home.kill()
+        former.start(wait=False).wait_for_start((former.data / "admin.sock").exists)
+        wait_for_code(former, "cluster-superseded")
+    finally:
+        former.end()
+    admin_output(home.start(), "operator", "resume", "--accept-data-loss")
+    wait_for_end(home, "former-members-returned")
+
+
+@LONG
+@SINCE_LEVEL_12
+def test_old_recovery_below_level_12_is_recorded_after_the_upgrade(scenario: Scenario) -> None:
+    name = "recovery-during-held-upgrade"
+    (home,) = scenario(name)
+    end_hold(home, name)
+    assert not row_types(home.data)["cluster", "recoveryChecks"]
+    home.start()
+    wait_for(lambda: not (home.data / "pending-recovery").exists(), START_SECONDS, "the record to be stored")
+    assert home.stop() == 0
+    assert row_types(home.data)["cluster", "recoveryChecks"]
+
+
+@LONG
+@SINCE_LEVEL_12
+@pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
+def test_old_regions_know_their_failover_client_at_the_date_of_the_sample(scenario: Scenario) -> None:
+    home, away = scenario("failover-client")
+    made_at = (home.directory.parent / "told.json").stat().st_mtime
+    for node, command in ((home, ("standby", "remove", away.region)), (away, ("accounts", "leave"))):
+        assert "user/shop" in admin_output(start_at(node, made_at), "region", *command, "--dry-run")
+        node.kill()
+
+
+@LONG
+@SINCE_LEVEL_12
+def test_old_personal_login_rotates_when_its_old_grant_is_revoked(scenario: Scenario) -> None:
+    (home,) = scenario("personal-login")
+    grants.access(home.start(), "revoke", "--user", "reader", "--read", LOGIN)
+    function = home.client().describe_secret(SecretId=LOGIN)["RotationLambdaARN"]
+    assert functions.Invocation(home, function).event["Step"] == "createSecret"

@@ -5,10 +5,8 @@ from __future__ import annotations
 import base64
 import hmac
 import json
-import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from datetime import timedelta
 from pathlib import Path
 
 import pytest
@@ -24,7 +22,7 @@ from support.node import START_SECONDS, Node
 from support.notifications import running_receiver
 from support.regions import ARRIVES_SECONDS
 from support.release import FIXTURES, RELEASED_LEVEL, unpack
-from support.samples.nodes import RECEIVER_PORT, check_replay, restore, sample_nodes
+from support.samples.nodes import RECEIVER_PORT, restore, sample_nodes, start_at
 from support.samples.reports import (
     RESTRICTED,
     call_as,
@@ -47,6 +45,7 @@ pytestmark = pytest.mark.about("kernel", "replicas", "backups")
 VERSIONS = [f"0.{level + 1}.0" for level in range(9, RELEASED_LEVEL + 1)]
 SINCE_LEVEL_10 = pytest.mark.parametrize("sample", [*long_cases(*VERSIONS[1:-1]), VERSIONS[-1]], indirect=True)
 SINCE_LEVEL_11 = pytest.mark.parametrize("sample", [*long_cases(*VERSIONS[2:-1]), VERSIONS[-1]], indirect=True)
+SINCE_LEVEL_12 = pytest.mark.parametrize("sample", [*long_cases(*VERSIONS[3:-1]), VERSIONS[-1]], indirect=True)
 NEEDS_FAKETIME = pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
 
 
@@ -63,10 +62,7 @@ class Sample:
             assert without_new_members(report(node or self.nodes[role]), recorded) == recorded
 
     def start_at_its_date(self, role: str) -> Node:
-        seconds = int(self.recorded["made_at"] - time.time())
-        environment = {"LD_PRELOAD": LIBRARY, "FAKETIME": f"{seconds:+d}", "DONT_FAKE_MONOTONIC": "1"}
-        # `start_with_fake_clock` explains `env`.
-        return self.nodes[role].start(environment=environment, skew=timedelta(seconds=seconds), through=["env"])
+        return start_at(self.nodes[role], self.recorded["made_at"])
 
 
 @pytest.fixture(params=[*long_cases(*VERSIONS[:-1]), VERSIONS[-1]])
@@ -130,12 +126,6 @@ def test_old_continuous_backup_restores_the_latest_state_and_an_earlier_moment(s
     copy.kill()
     restore(copy, original, sample.folder / "backup", "--at", sample.recorded["before_undelivered"])
     assert secret_value(copy.start(), "prod/db") == "third"
-
-
-@pytest.mark.parametrize("role", ["primary", "standby"])
-@pytest.mark.parametrize("sample", VERSIONS, indirect=True)
-def test_replaying_an_old_region_log_gives_the_same_state_hash(sample: Sample, role: str) -> None:
-    check_replay(sample.nodes[role], sample.recorded[role])
 
 
 @NEEDS_FAKETIME
@@ -214,6 +204,18 @@ def test_old_revocations_keep_a_file_from_granting_again(sample: Sample, tmp_pat
     file.write_text(json.dumps(sample.recorded["revoked_file"]))
     plan = json.loads(run_admin(node, "apply", file, "--account", node.account, "--dry-run").stdout)
     assert plan["changes"] == [] and sum("was revoked by" in line for line in plan["drift"]) == 2
+
+
+@LONG
+@SINCE_LEVEL_12
+def test_no_file_undoes_an_old_offboarding_or_the_removal_of_an_old_receiver(sample: Sample, tmp_path: Path) -> None:
+    node, file = sample.nodes["primary"].start(), tmp_path / "access.yaml"
+    admin_output(node, "notify", "remove", "ops")
+    receivers = {"name": "sample", "receivers": [{"name": "ops", "kind": "webhook"}]}
+    for declared, reason in ((sample.recorded["offboarded_file"], "was offboarded"), (receivers, "removed by hand")):
+        file.write_text(json.dumps(declared))
+        plan = json.loads(run_admin(node, "apply", file, "--account", node.account, "--dry-run").stdout)
+        assert plan["changes"] == [] and any(reason in line for line in plan["drift"]), plan
 
 
 @LONG

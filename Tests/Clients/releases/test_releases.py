@@ -1,4 +1,7 @@
-"""The current release can open the data directory, log and snapshot that each release wrote."""
+"""The current release can open the data directory and snapshot that each release wrote.
+
+`SampleLogTests.swift` replays their logs.
+"""
 
 from __future__ import annotations
 
@@ -15,10 +18,22 @@ from support.contents import all_secrets, as_json, without_deleted_secrets
 from support.marks import LONG
 from support.node import START_SECONDS, Node
 from support.operator import conclave
-from support.release import ENTRIES, FIXTURES, LEVEL, VERSION, all_parameters, previous_executable, status, unpack
+from support.release import (
+    FIXTURES,
+    LEVEL,
+    OLDEST_SERVED_LEVEL,
+    RELEASED_LEVEL,
+    VERSION,
+    all_parameters,
+    previous_executable,
+    status,
+    unpack,
+)
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel")
+
+LAST_RELEASE = pytest.mark.parametrize("release_data", [FIXTURES / f"0.{RELEASED_LEVEL + 1}.0.tar.xz"], indirect=True)
 
 
 @pytest.fixture(params=sorted(FIXTURES.glob("*.tar.xz")), ids=lambda file: file.name)
@@ -85,14 +100,14 @@ def test_old_snapshot_restores_with_all_its_data(release_data: Any) -> None:
     assert without_deleted_secrets(all_secrets(client)) == without_deleted_secrets(recorded["contents"])
     check_identities(node, recorded)
     assert "parameters" not in recorded or all_parameters(node) == recorded["parameters"]
-    assert status(node.binary, node)["level"] == recorded["level"]
+    assert status(node.binary, node)["level"] == max(recorded["level"], OLDEST_SERVED_LEVEL)
     assert conclave("cluster", "upgrade", "--activate", "--data-dir", node.data).returncode == 0
     assert status(node.binary, node)["level"] == LEVEL
     assert without_deleted_secrets(all_secrets(client)) == without_deleted_secrets(recorded["contents"])
 
 
 @LONG
-@pytest.mark.parametrize("release_data", [FIXTURES / "0.4.0.tar.xz"], indirect=True)
+@LAST_RELEASE
 def test_upgrade_reports_which_node_it_waits_for(release_data: Any) -> None:
     node, _ = release_data
     node.peer_address = f"127.0.0.1:{free_ports(1)[0]}"
@@ -117,29 +132,8 @@ def test_upgrade_reports_which_node_it_waits_for(release_data: Any) -> None:
         second.end()
 
 
-def test_replaying_an_old_log_gives_the_same_state_hash(release_data: Any) -> None:
-    """The state must match byte for byte, or nodes on different releases would consider each other's state damaged.
-
-    If this fails, a rule of `apply` or the encoding of a row was changed for entries of an older feature level: see
-    FeatureLevel.swift.
-    """
-    node, recorded = release_data
-    shutil.rmtree(node.data / "state")
-    (node.data / "state").mkdir(mode=0o700)
-    # Hold the upgrade, which would otherwise append entries that the old release did not write.
-    assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
-    node.start()
-
-    def hashed_status() -> dict | None:
-        row: dict = read_status(node.data)["nodes"][0]
-        return row if row.get("state_hash_index") == ENTRIES else None
-
-    assert wait_for(hashed_status, START_SECONDS, "the log to be applied")["state_hash"] == recorded["state_hash"]
-
-
-# Uses the data of the release that ./Cluster/previous provides.
 @LONG
-@pytest.mark.parametrize("release_data", [FIXTURES / "0.1.0.tar.xz"], indirect=True)
+@LAST_RELEASE
 def test_single_node_can_be_downgraded_only_while_the_upgrade_is_held(release_data: Any) -> None:
     """Unless the upgrade is held, a single node activates it by itself, and the old release then refuses to start."""
     old = previous_executable()
@@ -148,7 +142,7 @@ def test_single_node_can_be_downgraded_only_while_the_upgrade_is_held(release_da
     for binary in (node.binary, old, node.binary):
         node.binary = binary
         node.start()
-        assert status(node.binary, node).get("level", 0) == 0
+        assert status(node.binary, node)["level"] == RELEASED_LEVEL
         assert node.stop() == 0
     node.start()
     done = conclave("cluster", "upgrade", "--activate", "--data-dir", node.data)

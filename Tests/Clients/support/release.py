@@ -17,6 +17,8 @@ LEVEL = 13
 VERSION = "0.14.0"
 # The feature level of the last release, which ./Cluster/previous provides.
 RELEASED_LEVEL = 12
+# The lowest level at which this build serves.
+OLDEST_SERVED_LEVEL = 12
 # The number of log entries that the state hash covers: two of the intervals at which nodes compare their states.
 ENTRIES = 128
 

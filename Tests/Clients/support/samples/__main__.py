@@ -13,6 +13,7 @@ from pathlib import Path
 from support.metric_catalog import collect_metrics
 from support.operator import conclave
 from support.release import FIXTURES
+from support.samples.aftermaths import AFTERMATHS
 from support.samples.incidents import INCIDENTS
 from support.samples.recoveries import SCENARIOS, make_recoveries
 from support.samples.row_types import check_coverage
@@ -48,12 +49,15 @@ def main(executable: str) -> None:
     # Ignores TMPDIR, since the audit trail may record paths.
     with tempfile.TemporaryDirectory(prefix="sample-", dir="/tmp") as name:
         folder = Path(name)
-        parts = make_two_regions(folder / "regions") + make_recoveries(folder / "recoveries", SCENARIOS | INCIDENTS)
+        parts = make_two_regions(folder / "regions")
+        parts += make_recoveries(folder / "recoveries", SCENARIOS | INCIDENTS | AFTERMATHS)
         parts += make_single_node(executable, folder)
         check_coverage(folder)
         pack(folder, parts, FIXTURES / f"{version}.tar.xz")
     commands = command_lines(json.loads(conclave("--experimental-dump-help").stdout)["command"])
     for kind, lines in (("commands", commands), ("metrics", collect_metrics())):
+        for earlier in FIXTURES.glob(f"*-{kind}.txt"):
+            earlier.unlink()
         (FIXTURES / f"{version}-{kind}.txt").write_text("".join(f"{line}\n" for line in sorted(lines)))
 
 

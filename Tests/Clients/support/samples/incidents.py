@@ -6,7 +6,6 @@ Each function gets running nodes, where the other regions are standbys of the fi
 from __future__ import annotations
 
 import json
-import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -17,9 +16,8 @@ from support.audit_sink import AuditSink, running_sink
 from support.certificates import Authority
 from support.clock import jump_all_clocks, restart_on_day
 from support.findings import findings_with_code
-from support.node import Node, executable
+from support.node import Node
 from support.regions import AWAY, HOME
-from support.release import previous_executable
 from support.reverted_backups import FOREIGN, REVERTED, write
 from support.samples.nodes import BACKUP, PEER_PORTS, use_backup
 from support.samples.recoveries import save_snapshot, wait_for_code
@@ -107,23 +105,6 @@ def revert_behind_backup(home: Node) -> None:
     admin_output(home, "operator", "resume", "--accept-data-loss")
     wait_until_shipped(home)
     lose("lost")
-
-
-def revert_during_held_upgrade(home: Node) -> None:
-    """The cluster is at level 10, which cannot record a revert, so only a note in its backup has it."""
-    assert home.stop() == 0
-    shutil.rmtree(home.data)
-    home.binary = previous_executable("--0.11", "--build")
-    home.init("--peer-listen", home.peer_address)
-    write(home.start(), "db")
-    admin_output(home, "cluster", "upgrade", "--hold")
-    home.binary = executable()
-    start_backup(home)
-    with reverted(home):
-        write(home, "lost")
-        wait_until_shipped(home)
-    wait_for_backup_file(home.start(), "*-revert-*")
-    wait_until_shipped(home)
 
 
 def contested_clone(home: Node, away: Node) -> None:
@@ -235,7 +216,6 @@ def unforwarded_records(home: Node) -> None:
 INCIDENTS = {
     "revert-behind-standby": (revert_behind_standby, (HOME, AWAY)),
     "revert-behind-backup": (revert_behind_backup, (HOME,)),
-    "revert-during-held-upgrade": (revert_during_held_upgrade, (HOME,)),
     "contested-clone": (contested_clone, (HOME, AWAY)),
     "foreign-writer": (foreign_writer, (HOME,)),
     "dismissed-foreign-writer": (dismissed_foreign_writer, (HOME,)),

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import shutil
 import socket
+import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
+from datetime import timedelta
 from pathlib import Path
 
-from harness.program import read_status
+from harness.clock import LIBRARY
 from support.admin import admin_output
-from support.node import START_SECONDS, Node
+from support.node import Node
 from support.regions import AWAY, HOME
 from support.waiting import wait_for
 
@@ -20,10 +22,12 @@ PROVIDER_PORT = 9984
 RECEIVER_PORT = 9985
 SECRET_ACCESS_KEY = "SampleOfARelease".ljust(40, "0")
 PORT_TIMEOUT_SECONDS = 150
-# A copy of a restored node's folder `state`, from which its log can be replayed.
+# A copy of a restored or recovered node's folder `state`, from which `SampleLogTests.swift` replays its log.
 INITIAL_STATE = "initial-state"
 # The folder with a node's backup, beside its data directory. Only some nodes in `recoveries` have one.
 BACKUP = "backup"
+# The folder of a node that a recovery gave up, beside those of a scenario's regions.
+FORMER_MEMBER = "former-member"
 
 
 def try_bind(holder: socket.socket, address: str | tuple[str, int]) -> bool:
@@ -89,19 +93,13 @@ def restore(node: Node, original: Node, source: Path, *options: str) -> None:
     admin_output(node, "operator", "snapshot", "restore", source, "--peer-listen", node.peer_address, *options)
 
 
-def check_replay(node: Node, recorded: dict) -> None:
-    """Starts the node, and asserts that a replay of its whole log gives the recorded state hash.
+def save_initial_state(node: Node) -> None:
+    shutil.copytree(node.data / "state", node.directory / INITIAL_STATE)
 
-    If this fails, a rule of `apply` or the encoding of a row was changed for a frozen level.
-    """
-    shutil.rmtree(node.data / "state")
-    (node.directory / INITIAL_STATE).mkdir(mode=0o700, exist_ok=True)
-    (node.directory / INITIAL_STATE).rename(node.data / "state")
-    admin_output(node, "cluster", "upgrade", "--hold")
-    node.start()
 
-    def state_hash() -> str | None:
-        row = read_status(node.data)["nodes"][0]
-        return row["state_hash"] if row.get("state_hash_index") == recorded["state_hash_index"] else None
-
-    assert wait_for(state_hash, START_SECONDS, "the log to be applied") == recorded["state_hash"]
+def start_at(node: Node, moment: float) -> Node:
+    """Starts the node with its clock set back to a Unix time. Needs libfaketime."""
+    seconds = int(moment - time.time())
+    environment = {"LD_PRELOAD": LIBRARY, "FAKETIME": f"{seconds:+d}", "DONT_FAKE_MONOTONIC": "1"}
+    # `start_with_fake_clock` explains `env`.
+    return node.start(environment=environment, skew=timedelta(seconds=seconds), through=["env"])

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import shutil
 from pathlib import Path
 
 from support.admin import admin_output, run_admin
@@ -11,7 +10,7 @@ from support.findings import findings_with_code
 from support.node import Node
 from support.regions import AWAY, HOME, THIRD
 from support.samples import reports
-from support.samples.nodes import BACKUP, INITIAL_STATE, region_nodes, restore
+from support.samples.nodes import BACKUP, INITIAL_STATE, region_nodes, restore, save_initial_state
 from support.samples.two_regions import (
     TIMEOUT_SECONDS,
     compact_and_stop,
@@ -35,7 +34,7 @@ def save_snapshot(node: Node) -> None:
 def restore_snapshot(node: Node) -> None:
     assert node.stop() == 0
     restore(node, node, node.directory / "snapshot")
-    shutil.copytree(node.data / "state", node.directory / INITIAL_STATE)
+    save_initial_state(node)
     node.start()
 
 

@@ -19,12 +19,12 @@ def named(keys: str) -> dict[str, bytes]:
 
 # For each table with several types of row, a pattern for the start of each type's keys. Other tables have one type.
 KEY_PATTERNS = {
-    "accessRequests": numbered("open ended"),
+    "accessRequests": numbered("open ended LoginHolders"),
     "alarms": numbered("rotation invocation upload", offset=8),
     "audit": {"AuditAnchor": rb"\x00", "PendingAuditRecords": rb"\x01"},
     "cluster": named(
-        "account audit backups backupsBeforeRestore cluster foreignWriter history pods provider-keys provider-rule "
-        "rekeying resumedAt revert rotationsPaused seals sessionKeys timeline"
+        "account applied-section audit backups backupsBeforeRestore cluster foreignWriter formerMembers history pods "
+        "provider-keys provider-rule recoveryChecks rekeying resumedAt revert rotationsPaused seals sessionKeys timeline"
     ),
     "identities": numbered(
         "account user group role policy instanceProfile openIDProvider lastUse providerKeys grant grantRevocation",
@@ -58,8 +58,8 @@ KEY_PATTERNS = {
         "KeyCopyPart": rb"\x17\x02",
         "AliasLoss": rb"\x17\x03",
         "RegionSuccession": rb"\x32",
-        "ComparisonRecord": rb"\x34.[\w-]+[\x01-\x04]\Z",
-        "StoredComparisonPage": rb"\x34.[\w-]+[\x01-\x04].{4}\Z",
+        "ComparisonRecord": rb"\x34.[\w-]+[\x01-\x05]\Z",
+        "StoredComparisonPage": rb"\x34.[\w-]+[\x01-\x05].{4}\Z",
         "DeliveryCheckpoint, sent": rb"\x34.[\w-]+\x80\Z",
         "DeliveryCheckpoint, received": rb"\x34.[\w-]+\x81\Z",
         "ResumeHold": rb"\x36",
@@ -78,9 +78,12 @@ KEY_PATTERNS = {
         "SharingStopped": rb"\x3b\x0c",
         "LocalRevocation": rb"\x3b\x0d",
         "KeyCreatedDuringHold": rb"\x3b\x0e",
+        "FailoverClients, local": rb"\x3b\x0f\x01",
+        "FailoverClients, remote": rb"\x3b\x0f\x02",
+        "StandInRecord": rb"\x3b\x10",
     },
     "removals": {"header": rb".{8}\Z", "tombstone": rb".{9}"},
-    "signIn": numbered("settings session lastEnded revocation lastEndedInAccount"),
+    "signIn": numbered("settings session lastEnded revocation lastEndedInAccount allEnded"),
 }
 
 # The row types that the sample's states lack, each with the reason.
@@ -94,10 +97,13 @@ ABSENT = {
 }
 
 # Patterns of the files that a data directory or a backup has only after an incident, or with a certain setting.
+# The note `changes/*-revert-*` is written only below level 11, so only the sample of 0.12.0 has it.
 RARE_FILES = (
     "data/clock-jump",
     "data/audit/forwarded-copies",
-    "changes/*-revert-*",
+    "data/pending-recovery",
+    "data/recovery",
+    "data/snapshot-store",
     "changes/*-writer-*-confirmed",
     "changes/*-writer-*-contested",
     "changes/*-writer-*-mixed",

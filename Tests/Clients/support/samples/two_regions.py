@@ -172,6 +172,15 @@ def revoke_declared_grants(node: Node) -> dict:
     return declared
 
 
+def offboard_declared_person(node: Node) -> dict:
+    """Offboards a person whom a file names. Returns that file with another grant for the person."""
+    grant = {"person": "offboarded@example.org", "read": "offboarded/*"}
+    file = private_file(node.directory / "offboarded.yaml", json.dumps({"name": "offboarded", "grants": [grant]}))
+    admin_output(node, "apply", file, "--account", node.account, "--yes")
+    grants.access(node, "offboard", grant["person"])
+    return {"name": "offboarded", "grants": [grant | {"read": "other/*"}]}
+
+
 def create_signing_keys(node: Node) -> list[dict]:
     """Creates a key of each spec that signs or computes MACs. Returns the members of a call that verifies under each."""
     kms = node.client(service="kms")
@@ -294,7 +303,7 @@ def report(node: Node) -> dict:
 def hash_state(node: Node) -> dict:
     """Fills the log up to the next state hash, which then covers every row."""
     hashed = read_status(node.data)["nodes"][0].get("state_hash_index")
-    filler = node.client().create_secret(Name=f"noise/{node.directory.name}")["ARN"]
+    filler = node.client().create_secret(Name=f"noise/{node.directory.name}-{hashed}")["ARN"]
     while (row := read_status(node.data)["nodes"][0]).get("state_hash_index") == hashed:
         node.client().update_secret(SecretId=filler, Description=now())
     return {member: row[member] for member in ("state_hash", "state_hash_index")}
@@ -346,6 +355,7 @@ def make_two_regions(folder: Path) -> list[Path]:
         revoke_access_keys(primary)
         apply_file(primary, provider, receiver)
         told["revoked_file"] = revoke_declared_grants(primary)
+        told["offboarded_file"] = offboard_declared_person(primary)
         told["signing_keys"] = create_signing_keys(primary)
         wait_for(lambda: receiver.posts, TIMEOUT_SECONDS, "a notification")
         wait_until_delivered(primary)
