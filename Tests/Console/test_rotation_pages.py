@@ -127,7 +127,8 @@ def test_the_page_lists_rotations_functions_and_runners(console, node, iam, name
     finish_rotation(node, working := begin_rotation(node, f"{name}/a"))
     failing = command(node, "function", "create", name, "--kind", "valkey", "--secret", f"{name}/*").stdout.strip()
     Invocation(node, begin_rotation(node, f"{name}/z", failing, "cron(0 16 ? * SAT *)")).end("refused")
-    call(node, "ReceiveInvocations", ReceiptId=new_token(), Runner=f"<b>{name}</b>", Functions=["<i>none</i>"])
+    poll = {"Runner": f"<b>{name}</b>", "Functions": ["<i>none</i>"], "SupportsLoginShapes": True}
+    call(node, "ReceiveInvocations", ReceiptId=new_token(), **poll)
     console.load("rotation").sign_in()
     expect(console.row(name)).to_have_text(
         [re.compile(f"{name}/z.*failing.*Every Saturday from 16:00 UTC"), re.compile(f"{name}/a.*Rotates")]

@@ -310,7 +310,7 @@ ROWS = [
     ),
     Row(
         "conclave:ReceiveInvocations",
-        lambda s: {"ReceiptId": new_token(), "Functions": [s.function.split(":")[-1]]},
+        lambda s: {"ReceiptId": new_token(), "Functions": [s.function.split(":")[-1]], "SupportsLoginShapes": True},
         on=(),
         besides=("conclave:ReceiveInvocations",),
         prepare=Scenario.start_rotation,

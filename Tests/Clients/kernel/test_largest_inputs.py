@@ -101,6 +101,7 @@ CONCLAVE_INPUTS = {
         "context": {"aws:TagKeys": ["a"] * 3_500},
     },
     "ReceiveInvocations": lambda stock: {
+        "SupportsLoginShapes": True,
         "ReceiptId": new_token(),
         "Runner": text(64),
         "Functions": [text(64) for _ in range(1_000)],

@@ -107,6 +107,7 @@ def test_every_node_lists_the_runners_of_all_nodes(cluster):
             "ReceiveInvocations",
             ReceiptId=new_token(),
             Runner=f"runner-{number}",
+            SupportsLoginShapes=True,
             Functions=[f"{each:064}" for each in range(40)],
         )
     found = call(third, "ListRunners")
@@ -118,3 +119,12 @@ def test_every_node_lists_the_runners_of_all_nodes(cluster):
     follower = next(node for node in (first, second) if node is not cluster.leader())
     follower.kill()
     assert not call(third, "ListRunners")["Complete"]
+
+
+def test_a_runner_before_the_last_release_is_refused_and_claims_nothing(node):
+    function = register(node)
+    node.client().rotate_secret(SecretId=new_secret(node), RotationLambdaARN=function)
+    poll = {"ReceiptId": new_token(), "Functions": [function.split(":")[-1]], "SupportsRevisions": True}
+    refused = raw_call(node, "ReceiveInvocations", **poll)
+    assert refused.code == "InvalidRequestException" and "too old" in refused.message
+    assert Invocation(node, function).event["Step"] == "createSecret"

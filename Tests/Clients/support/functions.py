@@ -172,4 +172,4 @@ def receive(node: Any, function: str, *, wait: int = 0, receipt: str | None = No
         "WaitSeconds": wait,
         "Runner": "by-hand",
     }
-    return call(node, "ReceiveInvocations", **members)["Invocations"]
+    return call(node, "ReceiveInvocations", **members, SupportsLoginShapes=True)["Invocations"]

@@ -132,8 +132,7 @@ class RotatedLogin:
         pending = next_login(current, self.users)
         self.client.rotate_secret(SecretId=self.name, RotationLambdaARN=self.function)
         for name in STEPS[: STEPS.index(step)]:
-            abilities = {} if self.shape == "json" else {"SupportsLoginShapes": True}
-            turn = Invocation(self.node, self.function, **abilities).perform_step(self.encode(pending))
+            turn = Invocation(self.node, self.function).perform_step(self.encode(pending))
             if name == "setSecret":
                 request = {
                     "engine": self.kind,

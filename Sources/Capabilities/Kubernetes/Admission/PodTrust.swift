@@ -9,7 +9,7 @@ struct PodTrust: Codable, Equatable, Sendable {
     var audience: String
     /// `system:serviceaccount:NAMESPACE:NAME`.
     var subject: String
-    /// The issuer's public keys, as JSON (RFC 7517). Empty if nodes fetch them, which needs level `v0_9`.
+    /// The issuer's public keys, as JSON (RFC 7517). Empty if nodes fetch them.
     var keySet: String
 
     var usesFetchedKeys: Bool { keySet.isEmpty }

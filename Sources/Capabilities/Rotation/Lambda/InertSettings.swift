@@ -2,7 +2,7 @@ internal import API
 internal import JSON
 
 /// The function settings that concern AWS's infrastructure, such as network, file systems, tracing and logs. They have
-/// no effect here, but are stored and returned so that Terraform sees no drift. Since release 0.9.
+/// no effect here, but are stored and returned so that Terraform sees no drift.
 ///
 /// Nil means AWS's default or, in a request, no change. These settings are part of a function's stored row, so a later
 /// release may only add optional members.

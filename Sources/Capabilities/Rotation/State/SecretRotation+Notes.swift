@@ -20,7 +20,7 @@ extension SecretRotation {
         guard lastRotatedAt != nil else { return "no rotation has succeeded yet. Rotate the secret" }
         return events.isEmpty
             ? "this region has no record of the last rotation's steps. Rotate the secret again"
-            : "the last rotation has not confirmed their end. Upgrade the runners, and rotate the secret again"
+            : "the last rotation has not confirmed their end. Rotate the secret again"
     }
 
     /// The `succeeded` event of the last rotation, after the events of its last attempt that have notes. Empty if a

@@ -42,7 +42,7 @@ extension APIError {
     static let markedForDeletion = APIError(
         .invalidRequest, "You can't perform this operation on the secret because it was marked for deletion.")
 
-    /// A second DeleteSecret without force, while a node of release 0.1 belongs to the cluster. Afterwards it succeeds (3.10).
+    /// A second DeleteSecret without force, as only the first level's rules refuse it (3.10).
     static let alreadyScheduledForDeletion = APIError(
         .invalidRequest, "You can't perform this operation on the secret because it was already scheduled for deletion.")
 
