@@ -165,7 +165,7 @@ package final class Node: ReplicatedLog {
 
     /// An anchor for the ``Receipts`` that have gathered. It goes with other writes: alone it would cost a round through the cluster.
     private func openAnchor() -> TimedProposal? {
-        guard let trail = settings.trail, board.featureLevel >= .v0_8, let (requests, former) = trail.receipts.takeBatch() else { return nil }
+        guard let trail = settings.trail, let (requests, former) = trail.receipts.takeBatch() else { return nil }
         let head = trail.head
         let anchor = AnchorTrailCommand(of: id, from: former, to: head, missingRange: nil, clearedKeys: requests.map { PendingAuditRecords.Key(node: id, requestID: $0) })
         let mutation = Mutation(account: .nobody, at: WallClock.now, keyTerm: keyring.currentTerm, command: .anchorTrail(anchor))

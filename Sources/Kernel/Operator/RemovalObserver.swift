@@ -7,7 +7,7 @@ package protocol RemovalObserver: Sendable {
     func prepareRemoval(of node: UInt64) async throws -> [String]
 }
 
-/// The answer to ``RemoveNodeRequest``. A node of release 0.8.0 answers with no body.
+/// The answer to ``RemoveNodeRequest``.
 struct RemovalReport: Codable {
     var warnings: [String] = []
 }

@@ -103,7 +103,7 @@ struct OpsPages: Sendable {
         var expiries = [(labels: [("certificate", "node")], value: view.localStatus.certificateNotAfter - now)]
         if let notAfter = certificate.notAfter { expiries.append((labels: [("certificate", "api")], value: notAfter - now)) }
         page.add("conclave_certificate_expiry_seconds", .gauge, "Seconds until a certificate of this node expires.", expiries)
-        if let verifiedAt = view.localStatus.integrity?.verifiedAt {
+        if let verifiedAt = view.localStatus.integrity.verifiedAt {
             page.add("conclave_state_verified_timestamp_seconds", .gauge, "When a verification of the state file last passed.", verifiedAt / 1_000)
         }
         page.add("conclave_waiting_reads", .gauge, "Reads of this node's clients that wait for their turn.", view.waitingReadCount)

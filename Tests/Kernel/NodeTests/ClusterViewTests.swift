@@ -8,8 +8,10 @@ struct ClusterViewTests {
     private func status(_ id: UInt64, _ role: Role, term: UInt64, leader: UInt64? = nil) -> NodeStatus {
         var facts = NodeBoard.Facts()
         (facts.role, facts.term, facts.leader) = (role, Term(term), leader.map(NodeID.init))
-        return NodeStatus(
+        var status = NodeStatus(
             facts, id: NodeID(id), diskFreeByteCount: nil, isDiskLow: false, certificateNotAfter: 0, version: "1", stateHashes: [])
+        status.hasPassedProbe = true
+        return status
     }
 
     @Test("of two that say they lead, the one in the newer term does")
@@ -84,7 +86,7 @@ struct ClusterViewTests {
 
     @Test("a node is silent when a majority answers and none of it hears the node")
     func silence() {
-        func isSilent(_ heard: [UInt64]?..., voters: [UInt64] = [1, 2, 3]) -> Bool {
+        func isSilent(_ heard: [UInt64]..., voters: [UInt64] = [1, 2, 3]) -> Bool {
             let all = heard.enumerated().map { place, heard in
                 var status = status(UInt64(place + 1), .follower, term: 5)
                 status.heard = heard
@@ -94,7 +96,6 @@ struct ClusterViewTests {
         }
         #expect(isSilent([2], [1]))
         #expect(!isSilent([2], [1, 3]), "another one hears it")
-        #expect(!isSilent([2], nil), "the other one does not tell")
         #expect(!isSilent([]), "who is alone hears nobody")
         #expect(!isSilent([2], [1], voters: [1, 2, 3, 4]), "half is no majority")
         #expect(!isSilent([2], [1], []), "it answers")

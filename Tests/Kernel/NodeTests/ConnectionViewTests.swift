@@ -18,7 +18,7 @@ struct ConnectionViewTests {
         func connects(_ from: UInt64, _ to: UInt64) -> Bool { from != to && !broken.contains([from, to]) }
         func serves(_ id: UInt64) -> Bool { id == 1 || connects(id, 1) && connects(1, id) }
 
-        func view(of local: UInt64, probes: Bool = true) -> ClusterView {
+        func view(of local: UInt64) -> ClusterView {
             func status(_ id: UInt64) -> NodeStatus {
                 var facts = NodeBoard.Facts()
                 facts.role = id == 1 ? .leader : .follower
@@ -27,7 +27,7 @@ struct ConnectionViewTests {
                     facts, id: NodeID(id), diskFreeByteCount: nil, isDiskLow: false, certificateNotAfter: 0,
                     version: "1", stateHashes: [])
                 status.heard = Self.ids.filter { connects(id, $0) }
-                status.hasPassedProbe = probes ? serves(id) : nil
+                status.hasPassedProbe = serves(id)
                 return status
             }
             return ClusterView(
@@ -38,10 +38,9 @@ struct ConnectionViewTests {
 
     private let voters = Network.ids.map(NodeID.init)
 
-    @Test(arguments: [true, false])
-    func `only nodes that serve count, whether or not their release probes`(probes: Bool) {
+    @Test func `only nodes that serve count`() {
         for network in Network.all {
-            let view = network.view(of: 1, probes: probes)
+            let view = network.view(of: 1)
             #expect((view.failureTolerance(of: voters) == 1) == Network.ids.allSatisfy(network.serves))
             guard network.serves(3) else { continue }
             let blockers = view.failedNodes(blockingRemovalOf: NodeID(3), activeNodes: voters, voters: voters)

@@ -29,7 +29,7 @@ struct NodeTests {
     @Test("a command that a member's program may not know is refused, until the cluster has its level")
     func level() async throws {
         let cluster = try TestCluster()
-        let node = try await cluster.start(1, founding: [1])
+        let node = try await cluster.start(1, founding: [1], level: .v0_12)
         var migrate = cluster.mutation(1)
         migrate.command = .migrate
         #expect(await node.write(migrate) == .failure(.needsUpgrade))

@@ -69,7 +69,6 @@ struct PeerMovesTests {
             let question = StatusQuestion(claim: claim, reach: .init(found: 9, kept: 8), address: address)
             #expect(StatusQuestion(decoding: question.encode()) == question)
         }
-        #expect(StatusQuestion(decoding: ByteBuffer(repeating: 0, count: 15)) == nil)
-        #expect(StatusQuestion(decoding: ByteBuffer(repeating: 0, count: 16))?.reach == .init(found: .max, kept: 0))
+        #expect(StatusQuestion(decoding: ByteBuffer(repeating: 0, count: 31)) == nil)
     }
 }

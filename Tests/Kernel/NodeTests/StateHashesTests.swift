@@ -29,14 +29,13 @@ struct StateHashesTests {
         let peer = makeHashes([64: "a"])
         own.add(checksum: 1, at: 70, isPeriodic: false)
         peer.add(checksum: 1, at: 71, isPeriodic: false)
-        #expect(own.compare(changes: peer.all, checksums: peer.recentChecksums) == nil)
-        #expect(own.compare(changes: peer.all, checksums: nil) == .init(index: 64, isEqual: true, coversRows: false))
+        #expect(own.compare(checksums: peer.recentChecksums) == nil)
         own.add(checksum: 2, at: 80, isPeriodic: true)
         peer.add(checksum: 3, at: 80, isPeriodic: true)
         for index: UInt64 in 81..<90 { peer.add(checksum: index, at: index, isPeriodic: false) }
         #expect(
-            own.compare(changes: peer.all, checksums: peer.recentChecksums)
-                == .init(index: 80, isEqual: false, coversRows: true))
+            own.compare(checksums: peer.recentChecksums)
+                == .init(index: 80, isEqual: false))
         #expect(own.divergence(fromChecksums: [peer.recentChecksums, peer.recentChecksums], voterCount: 3) == 80)
     }
 

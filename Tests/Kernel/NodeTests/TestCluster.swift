@@ -53,7 +53,7 @@ final class TestCluster: Sendable {
     }
 
     /// Starts a node, or starts it again.
-    func start(_ id: UInt64, founding: [UInt64] = [1, 2, 3]) async throws -> Node {
+    func start(_ id: UInt64, founding: [UInt64] = [1, 2, 3], level: FeatureLevel = .oldestServed) async throws -> Node {
         let life = lives.withLock { lives in
             lives[id, default: 0] += 1
             return lives[id, default: 0]
@@ -61,7 +61,7 @@ final class TestCluster: Sendable {
         let store = try openStore(id)
         var settings = NodeSettings(
             logDirectory: try path(of: id, "log"), snapshotDirectory: try path(of: id, "snapshots"), clusterTag: 7, id: NodeID(id),
-            incarnation: Incarnation(id << 32 | life), founding: Membership(voters: founding.map(NodeID.init)))
+            incarnation: Incarnation(id << 32 | life), founding: Membership(voters: founding.map(NodeID.init), featureLevel: level.rawValue))
         settings.raft.electionTimeout = .milliseconds(300)
         settings.raft.heartbeatInterval = .milliseconds(50)
         settings.raft.diskStallTimeout = .milliseconds(60_000)

@@ -39,7 +39,7 @@ struct FindingCatalogTests {
         node-lagging node-leaving node-sealed node-unreachable notification-refused notifications-failing
         parameter-expires-soon parameter-tier-nearly-full parameter-unchanged provider-keys-stale
         provider-not-allowed proxy-protocol-mismatch role-open role-public seal-failing seal-key-on-data-disk
-        seal-key-with-data secret-expired secret-expiring sign-in-failing snapshot-rejected state-damaged
+        seal-key-with-data secret-expired secret-expiring sign-in-failing state-damaged
         state-deleted state-differs state-mostly-free state-repaired state-unverified task-failing upgrade-held
         upgrade-unfinished
         """

@@ -22,7 +22,7 @@ struct OutageSource: LocalSource {
         let localID = view.localStatus.id
         var observation = Observation(withoutLeader: await collector.report(of: node), seenBy: localID)
         observation.allowsBeginnings = !view.peerStatuses.contains {
-            $0.id < localID && $0.leader == nil && $0.isDiskHanging != true && $0.integrity?.damage == nil
+            $0.id < localID && $0.leader == nil && $0.isDiskHanging != true && $0.integrity.damage == nil
         }
         return observation
     }

@@ -65,8 +65,8 @@ package struct ClusterJoinService: JoinService {
         } catch {
             throw .malformed
         }
-        // Let in, it would end at the first entry that it does not know. The first release says this refusal in the right words.
-        guard level().isSupported(to: request.version) else { throw .malformed }
+        // Let in, it would end at the first entry that it does not know.
+        guard max(level(), .oldestServed).isSupported(to: request.version) else { throw .malformed }
         let now = now()
         // Neither time can be so far from 1970 that the difference overflows.
         guard abs(now.millisecondsSince1970 - request.sentAt.millisecondsSince1970) <= JoinProtocol.clockDifferenceMax else { throw .clocksDiffer }

@@ -21,10 +21,10 @@ extension PeerDesk {
     func recordPeerClock(from status: NodeStatus, of peer: NodeID, requestedAt: Instant) {
         // Ignore a delayed response, whose time is outdated. This happens, for example, when this process was
         // suspended.
-        guard let milliseconds = status.clock,
-            BootClock.now.elapsed(since: requestedAt).nanoseconds <= UInt64(Self.requestTimeout.nanoseconds)
-        else { return }
-        let time = Timestamp(millisecondsSince1970: milliseconds)
+        guard BootClock.now.elapsed(since: requestedAt).nanoseconds <= UInt64(Self.requestTimeout.nanoseconds) else {
+            return
+        }
+        let time = Timestamp(millisecondsSince1970: status.clock)
         // The steady clock comes first, so that no peer confirms a time without telling that it has jumped.
         if let report = status.steadyClock { store.steadyClock.merge(report) }
         node.clock.recordPeerTime(time, of: peer)

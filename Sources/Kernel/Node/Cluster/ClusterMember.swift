@@ -80,6 +80,14 @@ package final class ClusterMember: Sendable {
             self.peerAddress = peerAddress
             self.version = version
         }
+
+        /// The settings of the links, which refuse the nodes of releases that cannot reach the oldest served level.
+        func transport(as identity: PeerIdentity) -> PeerTransportConfiguration {
+            var transport = PeerTransportConfiguration(
+                identity: identity, listenHost: listenHost, listenPort: listenPort, buildVersion: version)
+            transport.acceptsBuildVersion = { FeatureLevel.oldestServed.isSupported(to: $0) }
+            return transport
+        }
     }
 
     package let node: Node
@@ -230,7 +238,7 @@ package final class ClusterMember: Sendable {
         return answer?.readableBytes == 1
     }
 
-    /// Queries a peer's audit trail. A peer whose release has no audit trail returns nothing.
+    /// Queries a peer's audit trail.
     package func queryAudit(of peer: NodeID, _ query: ByteBuffer) async throws -> ByteBuffer {
         try await node.eventLoop.flatSubmit { [transport] in
             transport.request(to: peer, kind: PeerRequestKind.audit.rawValue, body: query, timeout: .seconds(20)).map(
@@ -240,7 +248,7 @@ package final class ClusterMember: Sendable {
 
     /// Returns the findings of each peer that responds, by node ID.
     ///
-    /// - Parameter isRefreshing: Whether each peer runs its checks first. Releases before 0.13.0 ignore this.
+    /// - Parameter isRefreshing: Whether each peer runs its checks first.
     package func queryFindings(refreshing isRefreshing: Bool) async throws -> [UInt64: ByteBuffer] {
         try await node.eventLoop.flatSubmit { [peerService] in
             peerService.value.queryFindings(refreshing: isRefreshing)
@@ -268,7 +276,7 @@ package final class ClusterMember: Sendable {
     }
 
     /// Queries all peers about the clients that poll them for work. A nil element stands for a peer that did not
-    /// respond, or may not support this query.
+    /// respond.
     package func queryWorkers(_ query: ByteBuffer) async throws -> [ByteBuffer?] {
         try await node.eventLoop.flatSubmit { [peerService] in peerService.value.queryWorkers(query) }.get()
     }

@@ -67,11 +67,9 @@ package struct ClusterView: Sendable {
 
     private func isWorking(_ node: NodeID) -> Bool { status(of: node)?.isWorking == true }
 
-    /// Whether a majority of the voters responds, and no responding node has had recent contact with `node`. A node
-    /// that does not report its contacts is assumed to have had contact.
+    /// Whether a majority of the voters responds, and no responding node has had recent contact with `node`.
     package func isUnreachable(_ node: NodeID, for voters: [NodeID]) -> Bool {
-        hasMajority(of: voters)
-            && allStatuses.allSatisfy { $0.id != node.raw && !($0.heard ?? [node.raw]).contains(node.raw) }
+        hasMajority(of: voters) && allStatuses.allSatisfy { $0.id != node.raw && !$0.heard.contains(node.raw) }
     }
 
     /// Whether more than half of the voters respond.

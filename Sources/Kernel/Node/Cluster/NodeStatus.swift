@@ -29,8 +29,6 @@ package struct NodeStatus: Codable, Sendable {
         package var damage: String?
         /// Why that does not happen.
         package var blockedReason: String?
-        /// What is damaged in the snapshot that the leader has sent.
-        package var rejectedSnapshot: String?
     }
 
     /// The certificate that a node shows to clients.
@@ -60,48 +58,44 @@ package struct NodeStatus: Codable, Sendable {
     package var stateHashes: [StateHash]
     package var membershipGeneration: UInt64
     package var voters: [UInt64]
-    /// The node's wall clock, in milliseconds since 1970; versions before this member do not tell.
-    package var clock: Int64?
-    /// Releases before 0.12.0 do not send it.
+    /// The node's wall clock, in milliseconds since 1970.
+    package var clock: Int64
+    /// The highest ``FeatureLevel`` that the node's program knows.
+    package var levelMax = FeatureLevel.newest.rawValue
+    /// The nodes that have answered it within the last seconds, over connections that it has opened.
+    package var heard: [UInt64] = []
+    package var integrity = Integrity()
+
+    // A node that is repairing its state sends none of the following.
+
     var steadyClock: SteadyClock.Report?
-    /// The highest ``FeatureLevel`` that the node's program knows; the first release does not tell, and nothing of what follows.
-    package var levelMax: UInt16?
     package var upgradeHold: UpgradeHold?
-    /// The nodes that have answered it within the last seconds, over connections that it has opened; releases before 0.5.0 do not tell.
-    package var heard: [UInt64]?
     /// ``Rekeying/phaseStartIndex`` of the phase in which the node is, once it has done its part of it.
     package var rekeyedThrough: UInt64?
     /// The same of ``CARotation/phaseStartIndex``.
     package var authorityThrough: UInt64?
-    /// Of its audit trail: `off`, `on` or `failing`. Older programs do not tell.
+    /// Of its audit trail: `off`, `on` or `failing`.
     package var audit: AuditTrailStatus?
-    /// The ``AuditSwitch/changedAtIndex`` that the node follows, or 0. Nil if its own setting decides, as on every node before release 0.9.0.
+    /// The ``AuditSwitch/changedAtIndex`` that the node follows, or 0. Nil if its own setting decides.
     package var auditSwitchIndex: UInt64?
     /// True while a write to the log or the state hangs, else nil.
     package var isDiskHanging: Bool?
     /// See ``LogConflict``. Nil if there is none.
     package var conflictIndex: UInt64?
-    /// Releases before 0.10.0 send neither this nor ``visible``.
-    package var integrity: Integrity?
     /// Queries see the entries up to here.
     package var visible: UInt64?
     /// Only from a leader that ships the log to a backup.
     package var backup: BackupProgress?
-    /// ``Node/passesBarrier``. Releases before 0.12.0 do not tell.
+    /// ``Node/passesBarrier``.
     var hasPassedProbe: Bool?
-    /// Nil until the node has its certificate and has inherited the cluster's names. Releases before 0.13.0 do not tell.
+    /// Nil until the node has its certificate and has inherited the cluster's names.
     package var apiCertificate: APICertificate?
 
     /// False for a node that answers questions, but neither votes nor stores entries.
-    var isInConsensus: Bool { conflictIndex == nil && integrity?.damage == nil }
+    var isInConsensus: Bool { conflictIndex == nil && integrity.damage == nil }
 
-    /// Whether reads pass the node's barrier. For a release that does not probe, a connection to its leader stands in (`spec/raft.md` C15).
-    package var passesBarrier: Bool {
-        guard isInConsensus else { return false }
-        if let hasPassedProbe { return hasPassedProbe }
-        guard let heard else { return true }
-        return leader.map { $0 == id || heard.contains($0) } ?? false
-    }
+    /// Whether reads pass the node's barrier (`spec/raft.md` C15).
+    package var passesBarrier: Bool { isInConsensus && hasPassedProbe == true }
 
     /// Whether the node can acknowledge a write now.
     var isWorking: Bool { passesBarrier && isDiskHanging != true && role != .recovering }

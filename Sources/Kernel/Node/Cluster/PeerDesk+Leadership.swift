@@ -13,7 +13,7 @@ extension PeerDesk {
         for status in freshStatuses() where status.isDiskHanging == true {
             reasons[NodeID(status.id)] = "the disk of node \(status.id) hangs; repair it first"
         }
-        for status in freshStatuses() where status.integrity?.isOutvoted == true {
+        for status in freshStatuses() where status.integrity.isOutvoted {
             reasons[NodeID(status.id)] =
                 "the state of node \(status.id) differs from the majority's; see 'conclave status'"
         }
@@ -30,7 +30,7 @@ extension PeerDesk {
         let candidates = freshStatuses().filter { status in
             let id = NodeID(status.id)
             return voters.contains(id) && clocks[id]?.verdict == .confirmed && status.isWorking
-                && status.integrity?.isOutvoted != true
+                && !status.integrity.isOutvoted
         }
         return candidates.max { $0.applied < $1.applied }.map { NodeID($0.id) }
     }

@@ -7,9 +7,7 @@ internal import State
 extension PeerDesk {
     /// The level to which the leader should raise the cluster.
     var targetLevel: FeatureLevel {
-        let peerLevels = freshStatuses().map {
-            (NodeID($0.id), FeatureLevel(rawValue: $0.levelMax ?? FeatureLevel.v0_1.rawValue))
-        }
+        let peerLevels = freshStatuses().map { (NodeID($0.id), FeatureLevel(rawValue: $0.levelMax)) }
         let localLevel = (node.id, FeatureLevel(rawValue: configuration.node.raft.featureLevelMax))
         return MembershipPlan.level(
             node.board.facts.membership.membership,
@@ -22,7 +20,7 @@ extension PeerDesk {
     /// - Throws: If the hold cannot be persisted. In that case nothing changes.
     func setUpgradeHold(_ isHeld: Bool) throws { try changeHold { try $0.setHeld(isHeld) } }
 
-    /// Merges the upgrade hold that a peer reports. `peerHold` is nil if the peer runs release 0.1.0.
+    /// Merges the upgrade hold that a peer reports. `peerHold` is nil while the peer repairs its state.
     func mergeUpgradeHold(_ peerHold: UpgradeHold?) {
         guard let peerHold else { return }
         let previousHold = hold.latest

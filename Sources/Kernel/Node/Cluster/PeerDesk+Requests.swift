@@ -21,9 +21,6 @@ extension PeerDesk {
 
     /// Queries all peers about their workers. The timeout is short, because a client is waiting.
     func queryWorkers(_ query: ByteBuffer) -> EventLoopFuture<[ByteBuffer?]> {
-        guard node.board.featureLevel >= .v0_9 else {
-            return node.eventLoop.makeSucceededFuture(linked.keys.map { _ in nil })
-        }
         let answers = linked.keys.map {
             transport.request(to: $0, kind: PeerRequestKind.workers.rawValue, body: query, timeout: .seconds(1))
         }

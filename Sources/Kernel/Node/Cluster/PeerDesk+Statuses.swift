@@ -129,10 +129,10 @@ extension PeerDesk {
 }
 
 /// The question that every node asks every other once a second: `incarnation | nonce | found | kept | address`, the last as text up to the end, or
-/// nothing; the others in 8 bytes each. A version before this one ends behind the nonce.
+/// nothing; the others in 8 bytes each.
 struct StatusQuestion: Equatable {
     var claim: IdentityClaims.Claim
-    var reach = IdentityClaims.Reach()
+    var reach: IdentityClaims.Reach
     /// Where the asking node listens for others.
     var address: NodeAddress?
 
@@ -155,11 +155,11 @@ struct StatusQuestion: Equatable {
     /// - Returns: Nil for bytes that are no question.
     init?(decoding body: ByteBuffer) {
         var body = body
-        guard let incarnation = body.readInteger(as: UInt64.self), let nonce = body.readInteger(as: UInt64.self) else { return nil }
+        guard let incarnation = body.readInteger(as: UInt64.self), let nonce = body.readInteger(as: UInt64.self),
+            let found = body.readInteger(as: UInt64.self), let kept = body.readInteger(as: UInt64.self)
+        else { return nil }
         claim = IdentityClaims.Claim(incarnation: incarnation, nonce: nonce)
-        if let found = body.readInteger(as: UInt64.self), let kept = body.readInteger(as: UInt64.self) {
-            reach = IdentityClaims.Reach(found: found, kept: kept)
-        }
+        reach = IdentityClaims.Reach(found: found, kept: kept)
         address = NodeAddress(String(buffer: body))
     }
 }

@@ -125,8 +125,7 @@ final class PeerDesk: PeerSender {
         }
         let throttle = JoinThrottle()
         transport = try PeerTransport(
-            configuration: PeerTransportConfiguration(
-                identity: name, listenHost: configuration.listenHost, listenPort: configuration.listenPort, buildVersion: configuration.version),
+            configuration: configuration.transport(as: name),
             credential: identity.credential, authoritiesPEM: identity.authorityPEM,
             additionalProtocols: configuration.protocols.merging([
                 JoinProtocol.name: { channel in

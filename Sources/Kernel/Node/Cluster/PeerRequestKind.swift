@@ -15,15 +15,13 @@ enum PeerRequestKind: UInt16 {
     /// `Keyring.exportForMember()`.
     case newKeys = 4
     /// Requests the node's findings. The body is empty, or one byte if the node should run its checks first. The
-    /// response comes from ``ClusterMember/Configuration/findingsQueryHandler``. Requires level `v0_9`.
+    /// response comes from ``ClusterMember/Configuration/findingsQueryHandler``.
     case findings = 8
-    /// Queries copies of audit trails; see ``ClusterMember/handleAuditCopyQueries(with:)``. Requires level `v0_9`.
+    /// Queries copies of audit trails; see ``ClusterMember/handleAuditCopyQueries(with:)``.
     case auditCopies = 9
-    /// Queries the clients that poll the node for work; see ``ClusterMember/handleWorkerQueries(with:)``. Requires
-    /// level `v0_9`.
+    /// Queries the clients that poll the node for work; see ``ClusterMember/handleWorkerQueries(with:)``.
     case workers = 10
-    /// Verifies the state now. The body is empty; the response is a ``VerificationResult``. This and the following
-    /// kinds require release 0.10.0.
+    /// Verifies the state now. The body is empty; the response is a ``VerificationResult``.
     case verify = 11
     /// Requests a snapshot of the state for the sender's repair. The body is a ``RepairSnapshotRequest``; the response
     /// is a ``RepairSnapshotResponse``.
@@ -33,7 +31,6 @@ enum PeerRequestKind: UInt16 {
     case repairChunk = 13
     /// Makes the receiver replace its state with another node's. The body is that node's ID (8 bytes).
     case replaceState = 14
-    /// Commits the entries that the node has applied. The body and the response are empty. Releases before 0.13.0
-    /// ignore it, and commit within a second.
+    /// Commits the entries that the node has applied. The body and the response are empty.
     case commit = 15
 }

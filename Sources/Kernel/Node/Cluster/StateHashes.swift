@@ -3,7 +3,7 @@ internal import Synchronization
 
 /// What this node's state was after some recent entries, to be compared with other nodes' (`spec/raft.md` C10). Safe from any thread.
 ///
-/// There are two kinds. The hash over all changes is known to every release: what it covers follows the cluster's ``FeatureLevel``. The checksum of
+/// There are two kinds. What the hash over all changes covers follows the cluster's ``FeatureLevel``. The checksum of
 /// the stored rows also shows a difference that was there before the nodes began to keep checksums.
 final class StateHashes: Sendable {
     typealias Mark = NodeStatus.StateHash
@@ -12,8 +12,6 @@ final class StateHashes: Sendable {
     struct Comparison: Equatable {
         let index: UInt64
         let isEqual: Bool
-        /// False if only the hashes of their changes were compared.
-        let coversRows: Bool
     }
 
     private struct Marks {
@@ -29,8 +27,6 @@ final class StateHashes: Sendable {
     private let marks = Mutex(Marks())
     /// Set while another node's state differs from this one. No snapshot is made then, since nobody knows which is right.
     let isDisputed = Atomic(false)
-    /// What is damaged in the last snapshot that a leader has sent, until one is accepted.
-    let rejectedSnapshot = Mutex<String?>(nil)
 
     /// The apply thread has passed an entry whose index all nodes mark.
     func add(_ hash: Digest, at index: UInt64) { marks.withLock { Self.append(Mark(index: index, hash: hash.hex), to: &$0.changes) } }
@@ -58,16 +54,10 @@ final class StateHashes: Sendable {
     private var checksums: [Mark] { marks.withLock { $0.periodic + $0.commits } }
 
     /// Compares at the latest entry that both nodes have marked. Nil if there is none, or if it tells nothing new.
-    ///
-    /// - Parameter theirChecksums: Nil from a release that has none.
-    func compare(changes theirChanges: [Mark], checksums theirChecksums: [Mark]?) -> Comparison? {
-        func latest(_ own: [Mark], _ theirs: [Mark], coversRows: Bool) -> Comparison? {
-            let hashes = Dictionary(own.map { ($0.index, $0.hash) }) { $1 }
-            guard let mark = theirs.filter({ hashes[$0.index] != nil }).max(by: { $0.index < $1.index }) else { return nil }
-            return Comparison(index: mark.index, isEqual: hashes[mark.index] == mark.hash, coversRows: coversRows)
-        }
-        guard let theirChecksums else { return latest(all, theirChanges, coversRows: false) }
-        return latest(checksums, theirChecksums, coversRows: true)
+    func compare(checksums theirs: [Mark]) -> Comparison? {
+        let hashes = Dictionary(checksums.map { ($0.index, $0.hash) }) { $1 }
+        guard let mark = theirs.filter({ hashes[$0.index] != nil }).max(by: { $0.index < $1.index }) else { return nil }
+        return Comparison(index: mark.index, isEqual: hashes[mark.index] == mark.hash)
     }
 
     /// The first index at which so many others agree on a state that is not ours that they are a majority of the voters.

@@ -35,7 +35,8 @@ extension PeerDesk {
     func refused(by peer: NodeID, _ end: LinkEnd, note: [UInt8]) {
         if end == .givenUp, let notice = RecoveryNote(received: note)?.notice { return receive(notice, from: peer) }
         guard end == .removed else { return }
-        // An earlier release's survivor repeats this word. Any other peer's word is about a later removal.
+        // The survivor repeats this word if an earlier release made the recovery. Any
+        // other peer's word is about a later removal.
         if peer == recovery.file.dismissal?.notice.recovery.survivor {
             return store.recoveryContact.update { $0.claimedAt = .now }
         }

@@ -4,7 +4,7 @@ internal import Keyring
 package import Raft
 package import State
 
-/// What one node knows of a `cluster recover`, and its log may not: the log needs a majority, and level `v0_13`.
+/// What one node knows of a `cluster recover`, and its log may not: the log needs a majority.
 ///
 ///     magic | node (8) | recoveries | optional dismissal | cloned recoveries | SHA-256 of all that
 package struct RecoveryFile: Equatable, Sendable {

@@ -139,11 +139,9 @@ struct SnapshotDesk {
             guard summary.contentHash.bytes == meta.contentHash, position.appliedIndex == meta.last.index.raw,
                 position.appliedTerm == meta.last.term.raw
             else { throw StagingFailure.damaged("it is another image than was offered") }
-            hashes.rejectedSnapshot.withLock { $0 = nil }
         } catch let failure as StagingFailure {
             throw failure
         } catch {
-            if case SnapshotError.damagedState(let cause) = error { hashes.rejectedSnapshot.withLock { $0 = cause } }
             throw .damaged("\(error)")
         }
     }

@@ -26,9 +26,7 @@ extension ClusterMember {
                     try await answer.get().body.decoded(as: VerificationAnswer.self)
                     ?? VerificationAnswer(result: .failed(reason: "its answer cannot be read"))
             } catch {
-                let isOlderRelease = error as? PeerRequestError == .notAnswered
-                let reason = isOlderRelease ? "it runs a release before 0.10.0" : "it does not answer"
-                results[peer] = VerificationAnswer(result: .failed(reason: reason))
+                results[peer] = VerificationAnswer(result: .failed(reason: "it does not answer"))
             }
         }
         return results

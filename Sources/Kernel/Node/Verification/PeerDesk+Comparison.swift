@@ -12,15 +12,12 @@ internal import Synchronization
 extension PeerDesk {
     var integrity: NodeStatus.Integrity {
         let respondingPeers = Set(freshStatuses().map(\.id))
-        let matchingPeers = comparisons.filter {
-            $0.value.isEqual && $0.value.coversRows && respondingPeers.contains($0.key.raw)
-        }
+        let matchingPeers = comparisons.filter { $0.value.isEqual && respondingPeers.contains($0.key.raw) }
         var integrity = NodeStatus.Integrity(
             verifiedAt: verifier.passedAt.millisecondsSince1970, checksums: hashes.recentChecksums,
             equalTo: matchingPeers.keys.map(\.raw).sorted(),
             equalIndex: matchingPeers.values.map(\.index).min(), differsFrom: differingPeers.map(\.raw),
             isOutvoted: isOutvoted)
-        integrity.rejectedSnapshot = hashes.rejectedSnapshot.withLock { $0 }
         switch verifier.lastResult {
         case .passed: break
         case .damaged(let cause): integrity.damage = cause
@@ -37,7 +34,7 @@ extension PeerDesk {
         // After a log conflict the states differ for a known reason, and a damaged state is replaced anyway.
         if conflict != nil || !status.isInConsensus {
             comparisons[peer] = nil
-        } else if let comparison = hashes.compare(changes: status.stateHashes, checksums: status.integrity?.checksums) {
+        } else if let comparison = hashes.compare(checksums: status.integrity.checksums) {
             if !comparison.isEqual, comparisons[peer]?.isEqual != false {
                 logger.error(
                     "the state differs from that of another node",
@@ -59,7 +56,7 @@ extension PeerDesk {
         guard !differingPeers.isEmpty else { return }
         let peerStatuses = freshStatuses().filter { $0.isInConsensus && voters.contains(NodeID($0.id)) }
         let divergenceIndex =
-            hashes.divergence(fromChecksums: peerStatuses.compactMap(\.integrity?.checksums), voterCount: voters.count)
+            hashes.divergence(fromChecksums: peerStatuses.map(\.integrity.checksums), voterCount: voters.count)
             ?? hashes.divergence(from: peerStatuses.map(\.stateHashes), voterCount: voters.count)
         if divergenceIndex != nil { setOutvoted(true) }
     }

@@ -45,7 +45,7 @@ extension PeerDesk {
         guard !pendingImagePeers.contains(peer) else { return "is still making a snapshot" }
         guard !request.isChosen else { return nil }
         if isOutvoted || differingPeers.contains(where: { $0 != peer }) { return "differs from another node" }
-        let peerStatuses = freshStatuses().filter { $0.id != peer.raw && $0.isInConsensus && $0.integrity != nil }
+        let peerStatuses = freshStatuses().filter { $0.id != peer.raw && $0.isInConsensus }
         return peerStatuses.first { !integrity.equalTo.contains($0.id) }.map {
             "is not compared with node \($0.id) yet"
         }

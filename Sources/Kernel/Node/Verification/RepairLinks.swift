@@ -67,9 +67,7 @@ package final class RepairLinks: Sendable {
             let handler = RepairHandler(
                 configuration, nodes: nodes, term: log.hardState.term, damageCause: damageCause, environment)
             let transport = try PeerTransport(
-                configuration: PeerTransportConfiguration(
-                    identity: peerIdentity, listenHost: configuration.listenHost, listenPort: configuration.listenPort,
-                    buildVersion: configuration.version),
+                configuration: configuration.transport(as: peerIdentity),
                 credential: identity.credential, authoritiesPEM: identity.authorityPEM,
                 eventLoop: environment.eventLoop, logger: environment.logger,
                 handler: handler)
@@ -113,8 +111,7 @@ package final class RepairLinks: Sendable {
             let problem: String? =
                 switch status {
                 case nil: refusal == nil ? "does not answer" : "reports a duplicate of this node"
-                case let status? where status.integrity == nil: "runs a release before 0.10.0"
-                case let status?: status.integrity?.damage == nil ? nil : "is damaged too"
+                case let status?: status.integrity.damage == nil ? nil : "is damaged too"
                 }
             results.append((peer, problem, status?.leader == peer.raw))
         }
@@ -195,7 +192,6 @@ private final class RepairHandler: PeerTransportHandler {
             stateHashes: [])
         status.role = .damaged
         status.levelMax = configuration.node.raft.featureLevelMax
-        status.heard = []
         status.integrity = NodeStatus.Integrity(
             damage: damageCause, blockedReason: shared.blockedReason.withLock { $0 })
         return status

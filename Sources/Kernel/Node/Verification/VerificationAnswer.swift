@@ -1,5 +1,4 @@
-/// A node's answer to `conclave cluster verify`. It is encoded as its result, with a further member that release 0.10.0
-/// ignores.
+/// A node's answer to `conclave cluster verify`. It is encoded as its result, with a further member.
 package struct VerificationAnswer: Sendable {
     package let result: VerificationResult
     /// The paths of the files that this verification has rewritten.

@@ -42,11 +42,6 @@ struct RotateAuthorityRequest: AdminRequest {
 
     func answer(on node: NodeContext) async throws {
         let member = node.member
-        guard member.node.board.featureLevel >= .v0_9 else {
-            throw CommandFailure(
-                "the authority can be rotated once every node runs release \(FeatureLevel.v0_9.release ?? "") "
-                    + "and the upgrade is not held; see 'conclave cluster upgrade'")
-        }
         try await member.catchUp()
         guard let command = try await finishing ? node.finishRotationCommand() : node.beginRotationCommand() else {
             return

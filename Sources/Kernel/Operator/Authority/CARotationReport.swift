@@ -42,7 +42,7 @@ struct CARotationReport: Codable, Sendable {
         let regions = waitingForRegions.map { name in
             pausedRegions.contains(name)
                 ? "region \(name) (it is paused: resume or remove it)"
-                : "region \(name) (it has not confirmed: it must be reachable, and upgraded to release 0.9.0)"
+                : "region \(name) (it has not confirmed: it must be reachable)"
         }
         return ((nodes.isEmpty ? [] : ["\(nodes) (if one is down, start or remove it)"]) + regions).joined(
             separator: " and ")

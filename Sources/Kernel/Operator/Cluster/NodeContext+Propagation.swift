@@ -12,7 +12,7 @@ extension NodeContext {
         // A node that has just died still counts as responding for a few seconds.
         for _ in 0..<200 {
             if try await member.refreshView().peerStatuses.allSatisfy({
-                $0.integrity?.damage != nil || $0.visible ?? $0.applied >= index
+                $0.integrity.damage != nil || $0.visible ?? $0.applied >= index
             }) {
                 return
             }

@@ -37,7 +37,7 @@ extension NodeContext {
                 clock: view.clocks[record.id]?.verdict.rawValue,
                 sealed: status == nil && view.links[record.id]?.isSealed == true ? true : nil,
                 diskHangs: status?.isDiskHanging, conflictIndex: status?.conflictIndex,
-                verification: status?.integrity.map(NodeVerification.init), passesBarrier: status?.passesBarrier,
+                verification: status.map { NodeVerification($0.integrity) }, passesBarrier: status?.passesBarrier,
                 cannotConnectTo: blockedPeers.isEmpty ? nil : blockedPeers,
                 running: status == nil && view.isRunning(record.id) ? true : nil)
         }

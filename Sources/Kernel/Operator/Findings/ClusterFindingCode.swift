@@ -95,7 +95,7 @@ package enum ClusterFindingCode: String, FindingCode {
                     A [rotation of the authority](docs/run/keys.md#replace-the-certificate-authority) waits for a \
                     region, or for a node that does not answer.
                     """,
-                fix: "Start or remove the node; reach, resume or upgrade the region.")
+                fix: "Start or remove the node; reach or resume the region.")
         case .authorityRotationUnfinished:
             FindingEntry(
                 .advice, fixTouches: .thisCluster, concernsStandby: false,

@@ -175,7 +175,7 @@ struct ClusterFindings {
             return Finding(
                 ClusterFindingCode.authorityRotationStuck, text: "The rotation of the authority waits for \(blockers).",
                 advice:
-                    "Start or remove a node that is down. A region must be reachable, not paused, and on release 0.9.0 or later.",
+                    "Start or remove a node that is down. A region must be reachable, and not paused.",
                 gracePeriod: .seconds(15))
         }
         guard rotation.phase == .trusting, !rotation.isWaiting else { return nil }

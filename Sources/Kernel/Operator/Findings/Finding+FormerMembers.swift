@@ -9,11 +9,10 @@ extension Finding {
         // Read first, so that a report is not missed while it moves into the state.
         let unrecorded = store.recoveryContact.facts.unrecorded
         guard let returned = try store.returnedMembers() ?? unrecorded else { return [] }
-        let upgrade = try store.level() < .v0_13 ? "finish the upgrade here, and " : ""
         return [
             Finding(
                 ClusterFindingCode.formerMembersReturned, text: returned.text,
-                advice: returned.rescueText + " Then \(upgrade)run: conclave operator resume --data-dir DIRECTORY",
+                advice: returned.rescueText + " Then run: conclave operator resume --data-dir DIRECTORY",
                 since: returned.noticedAt)
         ]
     }

@@ -249,14 +249,13 @@ package final class FindingMonitor: Sendable {
 }
 
 extension NodeContext {
-    /// Whether this node leads, and is still comparing the cluster with its backup and regions. Below level `v0_12` no
-    /// revert is recorded, and the unfinished upgrade is a warning itself.
+    /// Whether this node leads, and is still comparing the cluster with its backup and regions.
     fileprivate var isRevertUnchecked: Bool {
         guard member.node.board.facts.role == .leader, store.revertChecks.isVerdictPending(in: store) else {
             return false
         }
         // A state that cannot be read also fails the check `Revert`.
-        do { return try store.level() >= .v0_12 && Finding.revert(in: store).isEmpty } catch { return true }
+        do { return try Finding.revert(in: store).isEmpty } catch { return true }
     }
 
     fileprivate func clusterFindings(_ commits: CommitHistory) async throws -> [Finding] {

@@ -15,8 +15,8 @@ struct ReachabilityFindings {
         }
     }
 
-    /// Corrects a node's findings by this status, which is newer and may know more. A release before 0.12.0 blames its
-    /// peers when it cannot connect, and suggests removing them.
+    /// Corrects a node's findings by this status, which is newer and may know more. A node that cannot connect
+    /// may blame its peers, and suggest removing them.
     func corrected(_ findings: [Finding], reportedBy reporter: UInt64) -> [Finding] {
         let cannotConnect = row(reporter)?.cannotConnectTo != nil
         return findings.compactMap { finding in

@@ -26,15 +26,8 @@ package struct RotateKeys: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let start =
-            try endsSessions
-            ? node.sendIgnoringUnreadableAnswer(RotateKeysAndEndSessionsRequest())
-            : node.sendIgnoringUnreadableAnswer(RotateKeysRequest())
-        if start?.replacesSessionKey != true {
-            FileHandles.printToStandardError(
-                "The key of session tokens stays. To replace it, finish the upgrade to release 0.9.0, and run this command again."
-            )
-        }
+        let request: any AdminRequest = endsSessions ? RotateKeysAndEndSessionsRequest() : RotateKeysRequest()
+        try node.sendIgnoringAnswer(request)
         if endsAtOnce {
             return node.printSuccess("The key rotation has begun. 'conclave cluster status' shows how far it is.")
         }

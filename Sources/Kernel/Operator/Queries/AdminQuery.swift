@@ -22,8 +22,7 @@ package protocol AdminQuery: Codable, Sendable {
     /// - Throws: `CommandFailure` if the query cannot be answered; `APIError` for any other refusal.
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer
 
-    /// Sends the query over the admin socket, with ``AdminClient/query(_:)`` or with the requests that nodes of earlier
-    /// releases understand.
+    /// Sends the query over the admin socket, with ``AdminClient/query(_:)`` or with requests of its own.
     func send(_ node: AdminClient) async throws -> Answer
 }
 

@@ -1,7 +1,7 @@
 package import API
 internal import CommandLine
 
-/// The kernel's admin queries. On the admin socket, each is sent as the request that older nodes know.
+/// The kernel's admin queries. On the admin socket, each is sent as a request of its own.
 package enum KernelQueries {
     package static let services: [Service] = [
         .adminQueries(GetStatus.self).servingFailover(), .adminQueries(GetClusterStatus.self),

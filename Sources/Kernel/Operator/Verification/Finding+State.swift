@@ -23,7 +23,7 @@ extension Finding {
             } else if isOnlyMember {
                 "Check the disk and the memory. Then \(restoreAdvice)"
             } else {
-                "Bring back or upgrade the nodes that are named. If none is, check the disk and the memory of node \(node), then replace that "
+                "Bring back the nodes that are named. If none is, check the disk and the memory of node \(node), then replace that "
                     + "node or name a sound one: conclave cluster verify --repair-from NODE --data-dir DIRECTORY. If no node is sound, \(restoreAdvice)"
             }
         return Finding(
@@ -106,16 +106,6 @@ extension ClusterFindings {
                     advice:
                         "Fix that cause, or delete what is named if all nodes name it. Then run: conclave cluster verify --data-dir DIRECTORY"
                 ))
-        }
-        for row in rows {
-            guard let cause = row.verification?.rejectedSnapshot else { continue }
-            findings.append(
-                Finding(
-                    StateFindingCode.snapshotRejected, subject: "node \(row.id)",
-                    text:
-                        "Node \(row.id) cannot catch up, because the leader's snapshot holds a damaged state: \(cause).",
-                    advice: "Upgrade the leader, so that it repairs itself, or let another node lead: "
-                        + "conclave cluster transfer-leader --data-dir DIRECTORY"))
         }
         return findings + logFindings(rows) + [divergenceFinding(rows)].compactMap { $0 }
     }

@@ -8,7 +8,6 @@ package enum StateFindingCode: String, FindingCode {
     case logDamaged = "log-damaged"
     case fileDamaged = "file-damaged"
     case fileRepaired = "file-repaired"
-    case snapshotRejected = "snapshot-rejected"
     case stateMostlyFree = "state-mostly-free"
 
     package static let topic = "Stored data"
@@ -62,14 +61,6 @@ package enum StateFindingCode: String, FindingCode {
                 .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: "A node has rewritten its log or a small file. After a day, the finding is only advice.",
                 fix: "Check its disk and memory, then delete `files-repaired`.")
-        case .snapshotRejected:
-            FindingEntry(
-                .critical, fixTouches: .thisCluster, concernsStandby: false,
-                meaning: """
-                    A leader of a release before 0.10.0 sends a snapshot of a damaged state, so a node cannot catch \
-                    up.
-                    """,
-                fix: "Upgrade the leader, or transfer the leadership.")
         case .stateMostlyFree:
             FindingEntry(
                 .advice, fixTouches: .thisCluster, concernsStandby: false,

@@ -24,8 +24,6 @@ struct NodeVerification: Codable, Equatable, Sendable {
     var damage: String?
     /// Why the repair of that damage is blocked.
     var blockedReason: String?
-    /// Why the node rejected the leader's snapshot as damaged.
-    var rejectedSnapshot: String?
 
     var isHealthy: Bool { comparison != .differs && outvoted == nil && damage == nil }
 }
@@ -37,9 +35,7 @@ extension NodeVerification {
             comparison: !integrity.differsFrom.isEmpty ? .differs : integrity.equalTo.isEmpty ? .notCompared : .equal,
             differsFrom: integrity.differsFrom.isEmpty ? nil : integrity.differsFrom,
             outvoted: integrity.isOutvoted ? true : nil,
-            failure: integrity.failure, damage: integrity.damage, blockedReason: integrity.blockedReason,
-            rejectedSnapshot: integrity.rejectedSnapshot
-        )
+            failure: integrity.failure, damage: integrity.damage, blockedReason: integrity.blockedReason)
     }
 }
 

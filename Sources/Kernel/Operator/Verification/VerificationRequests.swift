@@ -58,27 +58,20 @@ package struct RepairStatesRequest: AdminRequest {
         guard let sourceStatus = view.allStatuses.first(where: { $0.id == source }) else {
             throw CommandFailure("node \(source) does not answer; 'conclave cluster status' shows the nodes that do")
         }
-        guard let integrity = sourceStatus.integrity else {
-            throw CommandFailure("node \(source) runs a release before 0.10.0; upgrade it")
-        }
+        let integrity = sourceStatus.integrity
         guard integrity.damage == nil, sourceStatus.conflictIndex == nil else {
             throw CommandFailure("node \(source) is damaged itself, or has a log conflict; name another node")
         }
         // Also repair the nodes that serve no clients: one whose state differs from the majority's may lag too far to
         // be compared.
-        let nonServingNodes = view.allStatuses.filter {
-            $0.integrity?.damage != nil || $0.integrity?.isOutvoted == true
-        }.map(\.id)
+        let nonServingNodes = view.allStatuses.filter { $0.integrity.damage != nil || $0.integrity.isOutvoted }
+            .map(\.id)
         let targets = Set(
             integrity.differsFrom + nonServingNodes.filter { $0 != source && !integrity.equalTo.contains($0) }
         )
         .sorted()
-        if let unavailableNode = targets.first(where: { id in
-            !view.allStatuses.contains { $0.id == id && $0.integrity != nil }
-        }) {
-            throw CommandFailure(
-                "node \(unavailableNode) differs, but is down or runs a release before 0.10.0; start, upgrade or remove it"
-            )
+        if let unavailableNode = targets.first(where: { id in !view.allStatuses.contains { $0.id == id } }) {
+            throw CommandFailure("node \(unavailableNode) differs, but is down; start or remove it")
         }
         let servingVoterCount = view.allStatuses.count {
             !targets.contains($0.id) && sourceStatus.voters.contains($0.id)

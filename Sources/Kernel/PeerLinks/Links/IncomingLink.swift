@@ -83,6 +83,7 @@ extension IncomingLink: LinkEvents {
             return connection.fail(.givenUp) { .refusal($0, note: note) }
         }
         if let failure = core.refusal(of: identity.node, certificate) { return refuse(failure) }
+        guard core.configuration.acceptsBuildVersion(hello.buildVersion) else { return refuse(.releaseTooOld(hello.buildVersion)) }
         guard mine.overlaps(hello.versions) else { return refuse(.noCommonVersion) }
         let version = min(mine.upperBound, hello.versions.upperBound)
         state = .open(identity.node, hello.role)

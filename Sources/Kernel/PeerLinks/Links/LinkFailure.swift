@@ -10,6 +10,7 @@ enum LinkFailure: Sendable {
     case removed
     case givenUp
     case noCommonVersion
+    case releaseTooOld(String)
     case handshakeTimedOut
     case crowdedOut
     /// The other side said no, or goodbye.
@@ -39,6 +40,7 @@ enum LinkFailure: Sendable {
         case .notAllowed, .givenUp: "node not allowed"
         case .removed: "node was removed"
         case .noCommonVersion: "no common protocol version"
+        case .releaseTooOld: "release too old"
         case .handshakeTimedOut: "handshake timed out"
         case .crowdedOut: "too many unauthenticated connections"
         case .refused: "refused by peer"
@@ -72,6 +74,7 @@ enum LinkFailure: Sendable {
         case .noIdentity, .wrongCluster, .wrongIdentity, .notAllowed, .removed, .noCommonVersion, .handshakeTimedOut, .crowdedOut, .closed,
             .answersPileUp:
             nil
+        case .releaseTooOld(let version): "it runs release \(version); stop it, and start it with this release"
         case .givenUp: "it is on the other side of a recovery"
         case .refused(let end), .closedByPeer(let end), .closedHere(let end): end.description
         case .malformed(let error): "\(error)"
@@ -84,7 +87,7 @@ enum LinkFailure: Sendable {
     /// What to tell the other side, where it is worth a frame; garbage gets no answer.
     var farewell: LinkEnd? {
         switch self {
-        case .noCommonVersion: .noCommonVersion
+        case .noCommonVersion, .releaseTooOld: .noCommonVersion
         case .wrongCluster: .wrongCluster
         case .wrongIdentity: .wrongIdentity
         case .notAllowed: .notAllowed

@@ -237,6 +237,7 @@ extension OutgoingLink: LinkEvents {
 
     private func opened(_ connection: LinkHandler, _ version: UInt16, _ hello: Hello) {
         guard hello.cluster == identity.cluster, hello.node == identity.node, hello.role == role else { return connection.fail(.wrongIdentity) }
+        guard core.configuration.acceptsBuildVersion(hello.buildVersion) else { return connection.fail(.releaseTooOld(hello.buildVersion)) }
         guard core.configuration.protocolVersions.contains(version) else { return connection.fail(.noCommonVersion) }
         connection.open(version: version)
         state = .open(connection)

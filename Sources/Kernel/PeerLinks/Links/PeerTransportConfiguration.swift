@@ -7,8 +7,9 @@ package struct PeerTransportConfiguration: Sendable {
     package var listenHost: String
     /// 0 lets the system choose.
     package var listenPort: Int
-    /// For people on the other side.
     package var buildVersion: String
+    /// Whether to link with a node whose hello names this build version.
+    package var acceptsBuildVersion: @Sendable (String) -> Bool = { _ in true }
     /// What this node speaks; a range other than the default is for tests of the negotiation.
     package var protocolVersions = WireFormat.versions
     package var limits = PeerLinkLimits()

@@ -29,10 +29,9 @@ package struct Hello: Hashable, Sendable {
     package var cluster: String
     package var node: NodeID
     package var role: LinkRole
-    /// For people only.
+    /// The release; see ``PeerTransportConfiguration/acceptsBuildVersion``.
     package var buildVersion: String
-    /// The node's own bytes, which the link does not look into; at most ``WireFormat/noteBytesMax``. Releases before
-    /// 0.13.0 send none, and ignore it.
+    /// The node's own bytes, which the link does not look into; at most ``WireFormat/noteBytesMax``.
     package var note: [UInt8] = []
 
     package init(versions: ClosedRange<UInt16>, cluster: String, node: NodeID, role: LinkRole, buildVersion: String) {
@@ -91,7 +90,7 @@ package struct LinkEnd: RawRepresentable, Hashable, Sendable, CustomStringConver
     package static let notWanted = LinkEnd(rawValue: 9)
     /// A member once, and never again.
     package static let removed = LinkEnd(rawValue: 10)
-    /// A recovery has put the two nodes into different clusters. Unlike ``removed``, it stops no earlier release.
+    /// A recovery has put the two nodes into different clusters. Unlike ``removed``, it does not stop the node.
     package static let givenUp = LinkEnd(rawValue: 11)
 
     package var description: String {

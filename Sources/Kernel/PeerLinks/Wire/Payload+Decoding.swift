@@ -20,7 +20,7 @@ extension ByteReader {
         case .readIndexReply:
             return .readIndexReply(
                 try readRequestID(), at: try optional { reader throws(DecodingFailure) in try reader.entryID() })
-        case .forward: return .forward(try forward(version: version))
+        case .forward: return .forward(try forward())
         case .forwardReply: return .forwardReply(try forwardReply())
         case .timeoutNow: return .timeoutNow(expecting: try entryID())
         case .snapshotOffer: return .snapshotOffer(try snapshotMeta())
@@ -70,13 +70,13 @@ extension ByteReader {
             featureLevelMax: try number())
     }
 
-    private mutating func forward(version: UInt16) throws(DecodingFailure) -> Forward {
+    private mutating func forward() throws(DecodingFailure) -> Forward {
         Forward(
             incarnation: try incarnation(), number: try counter(),
             proposals: try list(length: .uint32, elementBytesMin: ProposalTag.proposalBytesMin) {
                 reader throws(DecodingFailure) in
                 var proposal = Proposal(ticket: try reader.ticket(), command: try reader.command())
-                if version >= 2, try reader.flag() { proposal.deadline = try reader.instant() }
+                if try reader.flag() { proposal.deadline = try reader.instant() }
                 return proposal
             })
     }

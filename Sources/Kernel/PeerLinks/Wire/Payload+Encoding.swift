@@ -91,7 +91,7 @@ extension Message.Payload {
             buffer.write(list: forward.proposals, length: .uint32) {
                 $0.write($1.ticket)
                 $0.write($1.command)
-                if version >= 2 { $0.write(optional: $1.deadline) { $0.write($1) } }
+                $0.write(optional: $1.deadline) { $0.write($1) }
             }
         case .forwardReply(let reply):
             buffer.write(reply.incarnation)

@@ -14,8 +14,8 @@ package import ByteCodec
 /// **Numbers that are counted** (terms, indexes, generations, epochs, offsets, clock readings) are below 2⁶³ on the wire: the core adds to
 /// them, and no frame can bring one to overflow. Names (nodes, tickets, incarnations, fingerprints) may be any 64 bits.
 package enum WireFormat {
-    /// The versions that this program speaks. Version 2 adds the deadlines of forwarded proposals.
-    package static let versions: ClosedRange<UInt16> = 1...2
+    /// The versions that this program speaks.
+    package static let versions: ClosedRange<UInt16> = 2...2
 
     /// The application protocol of the links (RFC 7301).
     package static let applicationProtocol = "conclave-peer/1"

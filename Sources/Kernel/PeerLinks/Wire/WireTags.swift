@@ -42,6 +42,6 @@ enum SnapshotFaultTag {
 }
 
 enum ProposalTag {
-    /// Bytes of the shortest proposal: ticket, no condition, feature level, no payload.
-    static let proposalBytesMin = 15
+    /// Bytes of the shortest proposal: ticket, no condition, feature level, no payload, no deadline.
+    static let proposalBytesMin = 16
 }

@@ -42,7 +42,7 @@ package struct AnchorTrailCommand: Equatable, Sendable {
         self.clearedKeys = clearedKeys.filter { !$0.isCallKey } + clearedKeys.filter(\.isCallKey)
     }
 
-    /// If true, the command needs ``FeatureLevel/v0_8``, and is encoded with its own tag and a second list.
+    /// If true, the command is encoded with its own tag and a second list.
     var hasCallKeys: Bool { clearedKeys.last?.isCallKey ?? false }
 }
 
@@ -100,7 +100,6 @@ extension AnchorTrailCommand: StateCommand {
         guard self.hasCallKeys == isTagWithCallKeys else { throw .unknownValue }
     }
 
-    package var level: FeatureLevel { hasCallKeys ? .v0_8 : .v0_5 }
     /// Whether the command only advances the anchor, which the log keeps durable until the next commit.
     package var onlyAdvancesHead: Bool { clearedKeys.isEmpty && missingRange == nil }
     package func effects(in schema: Schema) -> CommandEffects {

@@ -80,7 +80,6 @@ extension SetAuditSwitch: StateCommand {
         return .done
     }
 
-    package var level: FeatureLevel { .v0_9 }
     package func effects(in schema: Schema) -> CommandEffects { .none }
     package var lowDiskExemption: Revocation? { nil }
     package var requiresConfirmedTime: Bool { true }

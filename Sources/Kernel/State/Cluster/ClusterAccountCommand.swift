@@ -26,7 +26,6 @@ extension ClusterAccountCommand: StateCommand {
         bytes.write(account)
     }
 
-    package var level: FeatureLevel { .v0_9 }
     package func effects(in schema: Schema) -> CommandEffects {
         CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)
     }

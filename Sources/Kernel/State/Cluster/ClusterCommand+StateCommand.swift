@@ -20,11 +20,11 @@ extension ClusterCommand: StateCommand {
         bytes.write(self)
     }
 
+    /// Nodes must find each other, and lose a lost one, before the cluster can reach ``FeatureLevel/oldestServed``.
     package var level: FeatureLevel {
         switch self {
-        case .createCluster, .createJoinToken, .admitNode, .updateNode, .removeNode, .refound: .v0_1
-        case .authority: .v0_9
-        case .revokeJoinToken: .v0_12
+        case .updateNode, .removeNode: .v0_1
+        case .createCluster, .createJoinToken, .admitNode, .refound, .authority, .revokeJoinToken: .oldestServed
         }
     }
 

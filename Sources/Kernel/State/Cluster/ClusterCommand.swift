@@ -16,9 +16,8 @@ package enum ClusterCommand: Equatable, Sendable {
     /// After a restore or the loss of a majority: one node is the whole cluster. All others are removed for ever, and no join token from
     /// before lets anybody in. The answer is the node's id.
     case refound(by: Founder)
-    /// From ``FeatureLevel/v0_9`` on.
     case authority(CACommand)
-    /// Deletes a token that no node has used. From ``FeatureLevel/v0_12`` on.
+    /// Deletes a token that no node has used.
     case revokeJoinToken(hash: Digest)
 }
 

@@ -69,13 +69,6 @@ extension AccountCommand: StateCommand {
         }
     }
 
-    package var level: FeatureLevel {
-        switch self {
-        case .create, .putAccessKey: .v0_1
-        case .changeIdentities: .v0_4
-        }
-    }
-
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
         case .create: CommandEffects(resource: nil, otherResources: [], permissions: .accountRevision, commit: .batched)

@@ -18,13 +18,6 @@ extension RekeyCommand: StateCommand {
         bytes.write(self)
     }
 
-    package var level: FeatureLevel {
-        switch self {
-        case .requestRotation, .reserveKeyTerm, .sweep, .advancePhase: .v0_6
-        case .requestWithSessionKey: .v0_9
-        }
-    }
-
     /// Invalidates cached permissions whenever the keys that verify requests, or their wrapping, may change.
     package func effects(in schema: Schema) -> CommandEffects {
         let (permissions, commit): (CommandEffects.PermissionChange, CommandEffects.CommitMode) =

@@ -64,7 +64,6 @@ struct MigrationStep: StateCommand {
     init(tag: Int, from reader: inout ByteReader) {}
     func write(to bytes: inout [UInt8]) { bytes.write(UInt8(Self.tags[0])) }
 
-    var level: FeatureLevel { .v0_2 }
     func effects(in schema: Schema) -> CommandEffects { .none }
     var lowDiskExemption: Revocation? { nil }
     var requiresConfirmedTime: Bool { true }

@@ -40,7 +40,6 @@ extension ReturnedMembersCommand: StateCommand {
         }
     }
 
-    package var level: FeatureLevel { .v0_13 }
     package func effects(in schema: Schema) -> CommandEffects {
         CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)
     }

@@ -53,14 +53,6 @@ extension TimelineCommand: StateCommand {
         }
     }
 
-    package var level: FeatureLevel {
-        switch self {
-        case .declareSuccession, .forkAfterRecovery: .v0_11
-        case .recordRevert, .acceptRevert: .v0_12
-        case .recovery: .v0_13
-        }
-    }
-
     private var mayRevert: Bool {
         switch self {
         case .recordRevert, .recovery(.recordLoss): true

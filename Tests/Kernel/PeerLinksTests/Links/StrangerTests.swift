@@ -147,6 +147,18 @@ struct StrangerTests {
         }
     }
 
+    @Test("a node of a release that is too old is refused, whoever calls")
+    func releaseTooOld() async throws {
+        try await withNode { node in
+            let old = try await TestNode.start(1, release: "0.1")
+            try await isRefused(old, by: node, callerSays: "detail=no protocol version in common", nodeSays: "it runs release 0.1")
+        }
+        let old = try await TestNode.start(2, release: "0.1")
+        try await shuttingDown([old]) {
+            try await isRefused(try await TestNode.start(1), by: old, callerSays: "it runs release 0.1", nodeSays: nil)
+        }
+    }
+
     @Test("a node of version N and one of N and N+1 speak N, whoever calls; two of N+1 speak N+1")
     func versions() async throws {
         let old = try await TestNode.start(1, versions: 1...1)

@@ -62,7 +62,7 @@ struct RawPeer: Sendable {
         ) { _ in true }
     }
 
-    static func hello(_ node: UInt64, cluster: String = TestCluster.id, versions: ClosedRange<UInt16> = 1...1, role: LinkRole = .control) -> Frame {
+    static func hello(_ node: UInt64, cluster: String = TestCluster.id, versions: ClosedRange<UInt16> = WireFormat.versions, role: LinkRole = .control) -> Frame {
         .hello(Hello(versions: versions, cluster: cluster, node: TestCluster.identity(node).node, role: role, buildVersion: "raw"))
     }
 
@@ -79,7 +79,7 @@ struct RawPeer: Sendable {
         var splitter = FrameSplitter(frameBytesMax: WireFormat.frameBytesMax)
         splitter.append(ByteBuffer(bytes: bytes))
         var frames: [Frame] = []
-        while let bytes = try? splitter.next(), let frame = try? Frame(decoding: bytes, version: 1) { frames.append(frame) }
+        while let bytes = try? splitter.next(), let frame = try? Frame(decoding: bytes, version: 2) { frames.append(frame) }
         return frames
     }
 
@@ -137,11 +137,11 @@ final class MutePeer: Sendable {
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
             guard !hasGreeted else { return }
             splitter.append(unwrapInboundIn(data))
-            guard let bytes = try? splitter.next(), case .hello(var hello)? = try? Frame(decoding: bytes, version: 1) else { return }
+            guard let bytes = try? splitter.next(), case .hello(var hello)? = try? Frame(decoding: bytes, version: 2) else { return }
             hasGreeted = true
             hello.node = TestCluster.identity(id).node
             if !reads { context.channel.setOption(.autoRead, value: false).whenFailure { _ in } }
-            context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: Frame.helloReply(version: 1, hello).bytes)), promise: nil)
+            context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: Frame.helloReply(version: 2, hello).bytes)), promise: nil)
         }
     }
 }

@@ -96,7 +96,7 @@ final class TestNode: Sendable {
     static func start(
         _ id: UInt64, cluster: String = TestCluster.id, credential: Credential? = nil, authoritiesPEM: String = TestCluster.authority.certificatePEM,
         versions: ClosedRange<UInt16> = WireFormat.versions, port: ReservedPort? = nil, limits: PeerLinkLimits = .patient,
-        additionalProtocols: [String: @Sendable (any Channel) -> EventLoopFuture<Void>] = [:]
+        release: String = "test", additionalProtocols: [String: @Sendable (any Channel) -> EventLoopFuture<Void>] = [:]
     ) async throws -> TestNode {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let recorder = Recorder(loop: loop)
@@ -104,7 +104,8 @@ final class TestNode: Sendable {
         let port = try port ?? ReservedPort()
         let transport = try await loop.submit {
             var configuration = PeerTransportConfiguration(
-                identity: TestCluster.identity(id, cluster: cluster), listenHost: "127.0.0.1", listenPort: port.number, buildVersion: "test")
+                identity: TestCluster.identity(id, cluster: cluster), listenHost: "127.0.0.1", listenPort: port.number, buildVersion: release)
+            configuration.acceptsBuildVersion = { $0 == "test" || $0 == release }
             configuration.protocolVersions = versions
             configuration.limits = limits
             return try PeerTransport(

@@ -9,14 +9,14 @@ extension Frame {
     /// The whole frame, length first.
     var bytes: [UInt8] {
         var buffer = ByteBuffer()
-        encode(into: &buffer, version: 1)
+        encode(into: &buffer, version: 2)
         return Array(buffer.readableBytesView)
     }
 }
 
 /// The frame of kind and body; `nil` when the decoder says that it is none.
 private func decode(_ bytes: some Sequence<UInt8>) -> Result<Frame, WireError> {
-    do throws(WireError) { return .success(try Frame(decoding: ByteBuffer(bytes: bytes), version: 1)) } catch { return .failure(error) }
+    do throws(WireError) { return .success(try Frame(decoding: ByteBuffer(bytes: bytes), version: 2)) } catch { return .failure(error) }
 }
 
 @Suite("Frames on the wire", .timeLimit(.minutes(5)))
@@ -143,7 +143,7 @@ struct FrameSplitterTests {
             let piece = stream.prefix(1 + random.below([1, 10, 5_000][random.below(3)]))
             stream = stream.dropFirst(piece.count)
             splitter.append(ByteBuffer(bytes: piece))
-            while let bytes = try splitter.next() { received.append(try Frame(decoding: bytes, version: 1)) }
+            while let bytes = try splitter.next() { received.append(try Frame(decoding: bytes, version: 2)) }
         }
         #expect(received == frames)
     }

@@ -145,11 +145,11 @@ enum GoldenFrames {
                         incarnation: Incarnation(0xabcdef), number: 4,
                         proposals: [
                             Proposal(ticket: Ticket(1), command: Command(Array("x".utf8))),
-                            Proposal(ticket: Ticket(2), command: Command(Array("yz".utf8), onlyIfTerm: Term(7), featureLevel: 1)),
+                            Proposal(ticket: Ticket(2), command: Command(Array("yz".utf8), onlyIfTerm: Term(7), featureLevel: 1), deadline: Instant(nanoseconds: 0x0102)),
                         ]))),
             """
-            000000462b00000000000000070000000000abcdef0000000000000004000000020000000000000001000000000000017800000000000000\
-            02010000000000000007000100000002797a
+            000000502b00000000000000070000000000abcdef000000000000000400000002000000000000000100000000000001780000000000000000\
+            02010000000000000007000100000002797a010000000000000102
             """),
         Sample(
             "forwardReply",

@@ -131,7 +131,6 @@ struct AuthorityRotationTests {
             let encoded = mutation.encode()
             #expect(Self.hex(encoded) == "\(header)0f08\(bytes)")
             #expect(try Mutation(decoding: encoded.span.bytes).command == mutation.command)
-            #expect(mutation.command.level == .v0_9)
         }
         var cluster = try record
         let before = Self.hex(Array(cluster.encode().dropFirst()))

@@ -228,7 +228,7 @@ final class RekeyingTests {
     @Test func sessionKeysHaveAFixedEncoding() throws {
         var command: [UInt8] = []
         command.write(RekeyCommand.requestWithSessionKey(endsSessions: true))
-        #expect(command == [5, 1] && Command.rekey(.requestWithSessionKey(endsSessions: false)).level == .v0_9)
+        #expect(command == [5, 1])
 
         var keys = SessionKeys(current: .init(number: 2, seed: [20]))
         keys.next = .init(number: 3, seed: [30])
