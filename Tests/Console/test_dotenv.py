@@ -114,12 +114,14 @@ def test_uploaded_file_is_merged_into_existing_members(window, sm, name):
 
     choose("A=ü".encode("latin-1"))
     console.assert_text("not text in UTF-8 or UTF-16")
-    for form in ("utf-16", "utf-16-be", "utf-16-le", "utf-8-sig"):
-        choose(f"port=6432\r\n{form}=ü\r\n".encode(form))
+    choose("A=ü".encode("utf-16-le"))
+    console.assert_text("This file has zero bytes")
+    for form in ("utf-16-be", "utf-16-le", "utf-8"):
+        choose(f"\ufeffport=6432\r\n{form}=ü\r\n".encode(form))
         expect(console.active_area.get_by_label("Paste a .env file")).to_have_value(f"port=6432\n{form}=ü\n")
     console.press("Save")
     console.assert_text("The new value is current")
-    assert sm.get_secret_value(SecretId=name)["SecretString"] == '{"id": 1.0, "port": 6432, "utf-8-sig": "ü"}'
+    assert sm.get_secret_value(SecretId=name)["SecretString"] == '{"id": 1.0, "port": 6432, "utf-8": "ü"}'
 
 
 @LONG

@@ -1,4 +1,4 @@
-internal import Crypto
+package import Crypto
 internal import Files
 internal import Glibc
 
@@ -8,46 +8,51 @@ package enum TextFile {
     private static let byteCountMax = 1 << 20
 
     /// - Throws: ``CommandFailure`` with the path and the reason.
-    package static func read(_ path: String) throws(CommandFailure) -> String { try text(bytes(path), path) }
+    package static func read(_ path: String) throws(CommandFailure) -> String {
+        try decode(content(path), named: "'\(path)'").unwipedString
+    }
 
     /// Reads a file that the caller has opened, and leaves it open.
     package static func read(descriptor: CInt, path: String) throws(CommandFailure) -> String {
-        try text(bytes(descriptor: descriptor, path), path)
-    }
-
-    private static func text(_ bytes: [UInt8], _ path: String) throws(CommandFailure) -> String {
-        guard let text = bytes.withUnsafeBytes({ TextEncoding.text($0) }) else {
-            throw CommandFailure("'\(path)' is not UTF-8 text; save it as UTF-8")
-        }
-        return text
+        try decode(content(descriptor: descriptor, path), named: "'\(path)'").unwipedString
     }
 
     /// Reads a PEM file, tolerating invalid text around the objects, such as names that `openssl pkcs12` wrote in
     /// another machine's encoding.
     package static func readPEM(_ path: String) throws(CommandFailure) -> String {
-        let bytes = try bytes(path)
-        return bytes.withUnsafeBytes { TextEncoding.text($0) } ?? String(decoding: bytes, as: UTF8.self)
+        try decode(content(path), named: "'\(path)'", repairing: true).unwipedString
     }
 
-    private static func bytes(_ path: String) throws(CommandFailure) -> [UInt8] {
+    /// Reads a file of a data directory. One that a power cut has filled with zero bytes counts as empty.
+    package static func readStored(_ path: String) throws(CommandFailure) -> String {
+        let stored = try content(path)
+        if stored.withUnsafeBytes({ bytes in bytes.allSatisfy { $0 == 0 } }) { return "" }
+        return try decode(stored, named: "'\(path)'").unwipedString
+    }
+
+    /// Calls ``TextEncoding/decode(_:repairing:)``, and names the input if that fails.
+    package static func decode(_ content: SecretBytes, named origin: String, repairing: Bool = false)
+        throws(CommandFailure) -> SecretBytes
+    {
+        do { return try TextEncoding.decode(content, repairing: repairing) } catch {
+            throw CommandFailure("\(origin) \(error.rawValue)")
+        }
+    }
+
+    private static func content(_ path: String) throws(CommandFailure) -> SecretBytes {
         // Standard input from `kubectl exec -i` may be owned by root, and then cannot be reopened by path.
         let descriptor = path == "/dev/stdin" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw failure("cannot open", path) }
+        guard descriptor >= 0 else {
+            throw CommandFailure("cannot open '\(path)': \(String(cString: strerror(errno)))")
+        }
         defer { close(descriptor) }
-        return try bytes(descriptor: descriptor, path)
+        return try content(descriptor: descriptor, path)
     }
 
-    private static func bytes(descriptor: CInt, _ path: String) throws(CommandFailure) -> [UInt8] {
-        var content: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 16_384)
-        while content.count <= byteCountMax {
-            let count = Glibc.read(descriptor, &chunk, chunk.count)
-            if count < 0 && errno == EINTR { continue }
-            guard count >= 0 else { throw failure("cannot read", path) }
-            if count == 0 { return content }
-            content += chunk.prefix(count)
+    private static func content(descriptor: CInt, _ path: String) throws(CommandFailure) -> SecretBytes {
+        do { return try SecretBytes.readAll(from: descriptor, byteCountMax: byteCountMax) } catch {
+            throw CommandFailure(error.message(about: "'\(path)'"))
         }
-        throw CommandFailure("'\(path)' is larger than \(byteCountMax) bytes")
     }
 
     /// Atomically replaces a file, using ``DurableFile``.
@@ -55,10 +60,6 @@ package enum TextFile {
         do throws(FileFailure) {
             try DurableFile.write(text.utf8.span.bytes, to: path, mode: 0o644)
         } catch { throw CommandFailure("\(error)") }
-    }
-
-    private static func failure(_ action: String, _ path: String) -> CommandFailure {
-        CommandFailure("\(action) '\(path)': \(String(cString: strerror(errno)))")
     }
 }
 

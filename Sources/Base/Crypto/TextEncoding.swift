@@ -1,91 +1,90 @@
-/// The character encoding of a text file. Windows editors and shells may prefix UTF-8 with a byte order mark, or write
-/// UTF-16.
-///
-/// Detected from the byte order mark or, for UTF-16 without one, from the zero byte next to the first character, which
-/// is ASCII in every file that this program reads. YAML 1.2.2, section 5.2, uses the same method.
+/// The encoding of a text file. Windows editors and shells may prefix UTF-8 with a byte order mark, or write UTF-16.
 package enum TextEncoding: Equatable, Sendable {
     /// - Parameter start: The offset of the text, after any byte order mark.
     case utf8(start: Int)
     case utf16(start: Int, isBigEndian: Bool)
 
-    package init(of bytes: UnsafeRawBufferPointer) {
-        let firstBytes = (bytes.first, bytes.dropFirst().first, bytes.dropFirst(2).first)
-        self =
-            switch firstBytes {
-            case (0xEF, 0xBB, 0xBF): .utf8(start: 3)
-            case (0xFE, 0xFF, _): .utf16(start: 2, isBigEndian: true)
-            case (0xFF, 0xFE, _): .utf16(start: 2, isBigEndian: false)
-            case (0, .some(1...), _): .utf16(start: 0, isBigEndian: true)
-            case (.some(1...), 0, _): .utf16(start: 0, isBigEndian: false)
-            default: .utf8(start: 0)
-            }
+    /// Why input is not text. The raw value completes a sentence that starts with the input's name.
+    package enum Failure: String, Error {
+        case invalid = "is not UTF-8 text; save it as UTF-8"
+        case zeroBytes = """
+            has zero bytes, as UTF-16 without a byte order mark, UTF-32, a binary file or the output of 'env -0' has; \
+            save it as UTF-8 text
+            """
     }
 
-    /// Decodes a file's bytes. Returns nil if they are not valid text.
-    package static func text(_ bytes: UnsafeRawBufferPointer) -> String? {
-        switch TextEncoding(of: bytes) {
-        case .utf8(let start): return String(validating: bytes[start...], as: UTF8.self)
-        case .utf16(let start, let isBigEndian):
-            guard bytes.count % 2 == 0 else { return nil }
-            return String(validating: codeUnits(bytes, start, isBigEndian), as: UTF16.self)
+    /// Converts text to UTF-8 without a byte order mark. It is UTF-16 only if its mark says so.
+    ///
+    /// - Parameter repairing: Whether invalid text becomes U+FFFD, for formats such as PEM that skip the text around
+    ///   their content.
+    package static func decode(_ content: SecretBytes, repairing: Bool = false) throws(Failure) -> SecretBytes {
+        let encoding = TextEncoding(markOf: content)
+        guard let text = encoding.convert(content, repairing: repairing) else {
+            if encoding == .utf8(start: 0), content.withUnsafeBytes({ $0.contains(0) }) { throw .zeroBytes }
+            throw .invalid
+        }
+        if text.withUnsafeBytes({ $0.contains(0) }) { throw .zeroBytes }
+        return text
+    }
+
+    /// The encoding that the byte order mark names, or else UTF-8.
+    package init(markOf content: SecretBytes) {
+        self = content.withUnsafeBytes { bytes -> TextEncoding in
+            if bytes.starts(with: [0xFE, 0xFF]) { return .utf16(start: 2, isBigEndian: true) }
+            if bytes.starts(with: [0xFF, 0xFE]) { return .utf16(start: 2, isBigEndian: false) }
+            return .utf8(start: bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0)
         }
     }
 
-    /// Converts an ASCII secret from any supported encoding. Other input is returned unchanged, for the caller's parser
-    /// to reject.
-    package static func ascii(_ secret: SecretBytes) -> SecretBytes {
-        secret.withUnsafeBytes { bytes in
-            switch TextEncoding(of: bytes) {
-            case .utf8(start: 0): return secret
-            case .utf8(let start): return SecretBytes(copying: UnsafeRawBufferPointer(rebasing: bytes[start...]))
-            case .utf16(let start, let isBigEndian):
-                let units = codeUnits(bytes, start, isBigEndian)
-                guard bytes.count % 2 == 0, units.allSatisfy({ $0 < 0x80 }) else { return secret }
-                return SecretBytes(count: units.count) { destination in
-                    for (position, unit) in units.enumerated() {
-                        destination[position] = UInt8(truncatingIfNeeded: unit)
-                    }
-                }
+    /// Also takes a zero byte in the first character for UTF-16. Only for searches and warnings, where a wrong guess
+    /// changes no value.
+    package init(guessing content: SecretBytes) {
+        let zeros = content.withUnsafeBytes { bytes in bytes.prefix(2).map { $0 == 0 } }
+        if zeros == [true, false] || zeros == [false, true] {
+            self = .utf16(start: 0, isBigEndian: zeros[0])
+        } else {
+            self = TextEncoding(markOf: content)
+        }
+    }
+
+    /// Converts from this encoding to UTF-8. Returns nil for invalid text, unless `repairing`.
+    package func convert(_ content: SecretBytes, repairing: Bool = false) -> SecretBytes? {
+        var count = 0
+        let isValid = forEachUTF8Byte(of: content, repairing: repairing) { _ in count += 1 }
+        guard isValid || repairing else { return nil }
+        if isValid, self == .utf8(start: 0) { return content }
+        return SecretBytes(count: count) { text in
+            var position = 0
+            _ = forEachUTF8Byte(of: content, repairing: repairing) { byte in
+                text[position] = byte
+                position += 1
             }
         }
     }
 
-    /// Converts secret text from any supported encoding to UTF-8 without a byte order mark. Returns nil if it is not
-    /// valid text.
-    package static func utf8(_ secret: SecretBytes) -> SecretBytes? {
-        secret.withUnsafeBytes { bytes in
-            switch TextEncoding(of: bytes) {
+    /// - Returns: Whether the text is valid.
+    private func forEachUTF8Byte(of content: SecretBytes, repairing: Bool, _ emit: (UInt8) -> Void) -> Bool {
+        content.withUnsafeBytes { bytes -> Bool in
+            switch self {
             case .utf8(let start):
-                let text = UnsafeRawBufferPointer(rebasing: bytes[start...])
-                let isInvalid = transcode(
-                    text.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in })
-                return isInvalid ? nil : SecretBytes(copying: text)
+                let units = bytes[start...].makeIterator()
+                return !transcode(units, from: UTF8.self, to: UTF8.self, stoppingOnError: !repairing, into: emit)
             case .utf16(let start, let isBigEndian):
-                let units = codeUnits(bytes, start, isBigEndian)
-                var count = 0
-                let isInvalid = transcode(
-                    units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: true,
-                    into: { _ in count += 1 })
-                guard bytes.count % 2 == 0, !isInvalid else { return nil }
-                return SecretBytes(count: count) { destination in
-                    var position = 0
-                    _ = transcode(units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: true) {
-                        byte in
-                        destination[position] = byte
-                        position += 1
-                    }
+                let units = stride(from: start, to: bytes.count - 1, by: 2).lazy.map { offset -> UInt16 in
+                    let unit = bytes.loadUnaligned(fromByteOffset: offset, as: UInt16.self)
+                    return isBigEndian ? UInt16(bigEndian: unit) : UInt16(littleEndian: unit)
                 }
+                let hasErrors = transcode(
+                    units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: !repairing, into: emit)
+                return !hasErrors && bytes.count % 2 == 0
             }
         }
     }
+}
 
-    /// Returns the UTF-16 code units lazily, without copying.
-    private static func codeUnits(_ bytes: UnsafeRawBufferPointer, _ start: Int, _ isBigEndian: Bool)
-        -> some RandomAccessCollection<UInt16>
-    {
-        (0..<(bytes.count - start) / 2).lazy.map { position in
-            let unit = bytes.loadUnaligned(fromByteOffset: start + 2 * position, as: UInt16.self)
-            return isBigEndian ? UInt16(bigEndian: unit) : UInt16(littleEndian: unit)
-        }
+extension SecretBytes {
+    /// A stored value without UTF-8's byte order mark, which Windows editors add and JSON parsers may ignore.
+    package var withoutByteOrderMark: SecretBytes {
+        TextEncoding(markOf: self) == .utf8(start: 3) ? slice(3..<count) : self
     }
 }

@@ -49,13 +49,3 @@ extension JSONValue {
     /// A secret string without its quotes and escapes, or any other type as JSON.
     package var memberText: SecretBytes { if case .secret(let text) = self { text } else { serialized } }
 }
-
-extension SecretBytes {
-    /// The text without a leading byte order mark, which Windows editors add and RFC 8259 allows parsers to ignore.
-    package var withoutByteOrderMark: SecretBytes {
-        withUnsafeBytes {
-            $0.starts(with: [0xEF, 0xBB, 0xBF])
-                ? SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0.dropFirst(3))) : self
-        }
-    }
-}

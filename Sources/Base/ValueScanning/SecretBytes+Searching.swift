@@ -6,8 +6,8 @@ internal import Glibc
 extension SecretBytes {
     /// The bytes without a UTF-8 byte order mark, and without whitespace at either end.
     package var trimmed: SecretBytes {
-        withUnsafeBytes { bytes in
-            var rest = bytes.dropFirst(bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0).drop { $0.isSpaceOrLineBreak }
+        withoutByteOrderMark.withUnsafeBytes { bytes in
+            var rest = bytes.drop { $0.isSpaceOrLineBreak }
             while rest.last?.isSpaceOrLineBreak == true { rest = rest.dropLast() }
             return rest.count == count ? self : SecretBytes(rest)
         }

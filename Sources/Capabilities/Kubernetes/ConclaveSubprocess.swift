@@ -1,9 +1,11 @@
 internal import CommandLine
+internal import Crypto
 internal import Glibc
 internal import Processes
 
 /// Runs a `conclave` command in a child process, as an operator would in the pod.
 enum ConclaveSubprocess {
+    private static let outputByteCountMax = 16 << 20
     private static let errorOutputByteCountMax = 2_048
 
     /// Runs the command.
@@ -21,25 +23,12 @@ enum ConclaveSubprocess {
                     output: capturesOutput ? pipe : devNull.rawValue, error: pipe)
             }
             defer { withExtendedLifetime((devNull, reader)) {} }
-            let output = readAll(from: reader.rawValue)
-            guard ChildProcess.wait(for: process) != .success else { return String(decoding: output, as: UTF8.self) }
-            let errorOutput = String(decoding: output.suffix(errorOutputByteCountMax), as: UTF8.self)
+            let output = try SecretBytes.readAll(from: reader.rawValue, byteCountMax: outputByteCountMax).unwipedString
+            guard ChildProcess.wait(for: process) != .success else { return output }
+            let errorOutput = String(decoding: output.utf8.suffix(errorOutputByteCountMax), as: UTF8.self)
                 .split(whereSeparator: \.isWhitespace).joined(separator: " ")
             let name = arguments.prefix { !$0.hasPrefix("-") }.joined(separator: " ")
             throw CommandFailure("'conclave \(name)' failed" + (errorOutput.isEmpty ? "" : ": \(errorOutput)"))
         }
-    }
-
-    private static func readAll(from descriptor: CInt) -> [UInt8] {
-        var text = [UInt8]()
-        var chunk = [UInt8](repeating: 0, count: errorOutputByteCountMax)
-        while case let count = read(descriptor, &chunk, errorOutputByteCountMax), count != 0 {
-            if count > 0 {
-                text += chunk[..<count]
-            } else if errno != EINTR {
-                break
-            }
-        }
-        return text
     }
 }

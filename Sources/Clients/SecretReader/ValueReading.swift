@@ -16,17 +16,10 @@ package enum ValueInput {
 
     /// Reads to the end of the input; throws if it exceeds ``byteCountMax``.
     package static func read(_ descriptor: CInt, named origin: String) throws -> SecretBytes {
-        var count = 0
-        let buffer = try SecretBytes(count: byteCountMax + 1) { buffer in
-            while count < buffer.count {
-                let readCount = Glibc.read(descriptor, buffer.baseAddress?.advanced(by: count), buffer.count - count)
-                if readCount == 0 { return }
-                guard readCount > 0 || errno == EINTR else { throw CommandFailure(attempt: "read \(origin)") }
-                count += max(readCount, 0)
-            }
-            throw tooLongError
+        do { return try SecretBytes.readAll(from: descriptor, byteCountMax: byteCountMax) } catch {
+            if case .tooLarge = error { throw tooLongError }
+            throw CommandFailure(error.message(about: origin))
         }
-        return buffer.prefix(count)
     }
 
     package static var tooLongError: CommandFailure {

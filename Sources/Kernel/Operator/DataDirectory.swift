@@ -209,7 +209,7 @@ package struct DataDirectory: Sendable {
 
     /// Reads the region that the node was created for.
     package func region() throws(CommandFailure) -> String {
-        let text = try TextFile.read(regionFile)
+        let text = try TextFile.readStored(regionFile)
         let name = text.hasSuffix("\n") ? String(text.dropLast()) : text
         guard name.isVisibleASCII else {
             throw CommandFailure(

@@ -126,8 +126,8 @@ package enum CertificateNames {
 
     /// Returns the stored names followed by `additionalNames`, without duplicates.
     package static func read(_ directory: DataDirectory, additionalNames: [String]) throws(CommandFailure) -> [String] {
-        let storedNames = try TextFile.read(directory.certificateNamesFile).split(whereSeparator: \.isNewline).map(
-            String.init)
+        let storedNames = try TextFile.readStored(directory.certificateNamesFile)
+            .split(whereSeparator: \.isNewline).map(String.init)
         guard storedNames.contains(where: \.isVisibleASCII) else {
             throw CommandFailure(
                 "'\(directory.certificateNamesFile)' holds no names: a power cut may have emptied it; write the names and addresses "

@@ -117,16 +117,9 @@ extension FileLocation {
         var status = stat()
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_size == content.count
         else { return false }
-        var readCount = 0
-        let fileContent = SecretBytes(count: content.count) { bytes in
-            while readCount < bytes.count {
-                let count = read(descriptor, bytes.baseAddress?.advanced(by: readCount), bytes.count - readCount)
-                if count < 0 && errno == EINTR { continue }
-                guard count > 0 else { return }
-                readCount += count
-            }
-        }
-        guard readCount == content.count else { return false }
+        guard let fileContent = try? SecretBytes.readAll(from: descriptor, byteCountMax: content.count),
+            fileContent.count == content.count
+        else { return false }
         return isEqualInConstantTime(fileContent.bytes, content.bytes)
     }
 }

@@ -39,17 +39,8 @@ enum LocalClusterInitializer {
             try ChildProcess.startConclave(arguments, variables: variables, output: pipe, error: STDERR_FILENO)
         }
         defer { withExtendedLifetime(reader) {} }
-        var text = [UInt8](repeating: 0, count: outputByteCountMax)
-        defer { text.withUnsafeMutableBytes { wipe($0) } }
-        var count = 0
-        while case let readCount = text.withUnsafeMutableBytes({
-            read(reader.rawValue, $0.baseAddress! + count, $0.count - count)
-        }),
-            readCount != 0
-        {
-            if readCount > 0 { count += readCount } else if errno != EINTR { break }
-        }
+        let output = try SecretBytes.readAll(from: reader.rawValue, byteCountMax: outputByteCountMax)
         if let exit = ChildProcess.wait(for: process), exit != .success { throw ExitCode.failure }
-        return text.withUnsafeBytes { SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0.prefix(count))) }
+        return output
     }
 }

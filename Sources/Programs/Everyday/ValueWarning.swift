@@ -54,7 +54,7 @@ enum ValueWarning: Equatable {
     /// Random bytes often decode as UTF-16, so this also requires the zero bytes of mostly ASCII text.
     private static func isUTF16(_ value: SecretBytes) -> Bool {
         value.withUnsafeBytes { bytes in
-            guard case .utf16 = TextEncoding(of: bytes) else { return false }
+            guard case .utf16 = TextEncoding(guessing: value) else { return false }
             return bytes.count % 2 == 0 && bytes.count(where: { $0 == 0 }) * 4 >= bytes.count
         }
     }

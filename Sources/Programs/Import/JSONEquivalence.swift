@@ -15,8 +15,7 @@ extension FetchedSecretValue {
         guard isText else { return nil }
         var limits = JSONLimits()
         (limits.values, limits.numberBytes) = (max(bytes.count, 1), max(bytes.count, 1))
-        let start = bytes.withUnsafeBytes { $0.starts(with: "\u{FEFF}".utf8) } ? 3 : 0
-        let json = try? JSONReader.readSecret(bytes.bytes.extracting(droppingFirst: start), limits: limits)
+        let json = try? JSONReader.readSecret(bytes.withoutByteOrderMark.bytes, limits: limits)
         return json?.kind == .object || json?.kind == .array ? json : nil
     }
 }

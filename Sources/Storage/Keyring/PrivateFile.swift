@@ -29,18 +29,19 @@ package enum PrivateFile {
             throw .file("'\(path)' is open to a group that conclave does not run in; run: chmod 600 '\(path)'")
         case nil: break
         }
-        guard status.st_size <= byteCountMax else { throw .file("'\(path)' is too large to be a key file") }
-        var isComplete = true
-        let content = SecretBytes(count: Int(status.st_size)) { isComplete = readAll(descriptor, $0) }
-        guard isComplete else { throw failure("cannot read", path) }
-        return content
+        do { return try SecretBytes.readAll(from: descriptor, byteCountMax: byteCountMax) } catch {
+            throw .file(error.message(about: "'\(path)'"))
+        }
     }
 
-    /// Reads ASCII text, such as a PEM key or a token, in any encoding that an editor may have saved it in.
+    /// Reads text, such as a PEM key or a token. Invalid characters are left for the caller's parser to skip or refuse.
     ///
     /// - Throws: As ``read(_:)``.
     package static func readText(_ path: String) throws(KeyringError) -> SecretBytes {
-        TextEncoding.ascii(try read(path))
+        let content = try read(path)
+        do { return try TextEncoding.decode(content, repairing: true) } catch {
+            throw .file("'\(path)' \(error.rawValue)")
+        }
     }
 
     /// Atomically writes a file with mode 0600, using ``DurableFile``.
@@ -61,17 +62,6 @@ package enum PrivateFile {
     /// - Throws: ``KeyringError/file(_:)`` with the path and the reason.
     package static func remove(_ path: String) throws(KeyringError) {
         do throws(FileFailure) { try DurableFile.remove(path) } catch { throw .file("\(error)") }
-    }
-
-    private static func readAll(_ descriptor: CInt, _ bytes: UnsafeMutableRawBufferPointer) -> Bool {
-        var offset = 0
-        while offset < bytes.count {
-            let count = Glibc.read(descriptor, bytes.baseAddress?.advanced(by: offset), bytes.count - offset)
-            if count < 0 && errno == EINTR { continue }
-            guard count > 0 else { return false }
-            offset += count
-        }
-        return true
     }
 
     private static func failure(_ action: String, _ path: String) -> KeyringError {

@@ -8,8 +8,9 @@ import Testing
 private func key(_ profile: String, _ text: String) -> String? { key(profile, bytes: Array(text.utf8)) }
 
 private func key(_ profile: String, bytes: [UInt8]) -> String? {
-    let file = CredentialsFile(SecretBytes(copying: bytes.span.bytes))
-    guard let found = try? file.credentials(of: profile, path: "f") else { return nil }
+    guard let text = try? TextEncoding.decode(SecretBytes(copying: bytes.span.bytes), repairing: true),
+        let found = try? CredentialsFile(text).credentials(of: profile, path: "f")
+    else { return nil }
     let secret = found.secret.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
     return [found.accessKeyID, secret, found.sessionToken].compactMap { $0 }.joined(separator: " ")
 }

@@ -1,32 +1,26 @@
-import CommandLine
+import Crypto
+import HTTPClient
 import Testing
 
 @testable import AWSClient
 
-/// Only parses the variables; opens no connection.
-private func endpoint(_ url: String) throws -> ContainerEndpoint? {
-    try ContainerEndpoint { $0 == "AWS_CONTAINER_CREDENTIALS_FULL_URI" ? url : nil }
-}
-
 struct ExternalCredentialsTests {
-    @Test(arguments: ["http://127.0.0.1:8445/c?a", "http://localhost/c?a", "http://[::1]:8445/c?a#b"])
-    func loopbackIsAccepted(url: String) throws { #expect(try endpoint(url)?.target == "/c?a") }
+    private static let json = #"{"Version": 1, "AccessKeyId": "A", "SecretAccessKey": "s3cr3t"}"# + "\r\n"
 
-    @Test(arguments: [
-        "http://192.0.2.1/c", "http://127.0.0.1.invalid/c", "http://127.0.0.1:80@a.invalid/c", "https://127.0.0.1/c",
-        "127.0.0.1",
-    ])
-    func anyOtherURLIsRefused(url: String) { #expect(throws: CommandFailure.self) { try endpoint(url) } }
+    private func utf16(_ text: String) -> SecretBytes { Array(text.utf16).withUnsafeBytes { SecretBytes(copying: $0) } }
 
-    @Test func aRelativeURIIsRefused() {
-        #expect(throws: CommandFailure.self) {
-            try ContainerEndpoint { $0 == "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI" ? "/c" : nil }
+    @Test func `output with a byte order mark is read`() throws {
+        for output in [SecretBytes(utf8: "\u{FEFF}" + Self.json), utf16("\u{FEFF}" + Self.json)] {
+            let credentials = try ExternalCredentials.parse(output, from: "it", isFromProcess: true)
+            #expect(credentials.accessKeyID == "A" && credentials.secret.unwipedString == "s3cr3t")
         }
     }
 
-    @Test func aCommandIsSplitAsInPython() {
-        #expect(
-            CredentialProcess.split(#"a  "b c"'d\' \ e "" "\x\"" $F;"#) == ["a", #"b cd\"#, " e", "", #"\x""#, "$F;"])
-        #expect(CredentialProcess.split("a 'b") == nil)
+    @Test func `output with zero bytes is refused by name`() {
+        let output = utf16(Self.json)
+        let error = #expect(throws: ClientFailure.self) {
+            try ExternalCredentials.parse(output, from: "it", isFromProcess: true)
+        }
+        #expect(error?.description.hasPrefix("the output of it has zero bytes") == true)
     }
 }

@@ -160,7 +160,7 @@ def test_empty_template_does_not_replace_a_file(conclave, tmp_path, text):
     (tmp_path / "out").write_text("good")
     (tmp_path / "t").write_bytes(text)
     for words in (["render", "-", "-o", "out"], ["agent", "--once", "--template", "t=out"]):
-        assert b"is empty" in conclave(*words, input=text, status=1).stderr
+        assert (b"has zero bytes" if 0 in text else b"is empty") in conclave(*words, input=text, status=1).stderr
     assert (tmp_path / "out").read_text() == "good"
 
 

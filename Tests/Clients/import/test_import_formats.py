@@ -128,7 +128,7 @@ def test_values_are_stored_as_their_format_defines(node: Node, tmp_path: Path, k
 @pytest.mark.parametrize("kind", FILES)
 def test_resaved_files_give_the_same_result(node: Node, tmp_path: Path, kind: str) -> None:
     text, expected = FILES[kind]
-    encodings = ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"] + ["latin-1"] * (kind == "properties")
+    encodings = ["utf-8", "utf-8-sig", "utf-16"] + ["latin-1"] * (kind == "properties")
     for form in (text.rstrip("\n"), text.replace("\n", "\r\n"), text.replace("\n", "\r")):
         for encoding in encodings:
             done, stored = import_file(node, kind, tmp_path / "file", form.encode(encoding))

@@ -105,6 +105,7 @@ def test_empty_standard_input_fails_the_import(node: Node, kind: str) -> None:
 
 def test_non_text_file_is_refused_with_the_cause(node: Node, tmp_path: Path) -> None:
     assert "UTF-32" in error_for(node, "env", tmp_path / "file", "A=b\n".encode("utf-32"))
+    assert "without a byte order mark" in error_for(node, "env", tmp_path / "file", "A=ü\n".encode("utf-16-le"))
     assert "env -0" in error_for(node, "env", tmp_path / "file", b"A=b\0C=d\0")
 
 

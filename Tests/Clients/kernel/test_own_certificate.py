@@ -104,9 +104,9 @@ def test_symlinks_are_followed_and_a_renewed_target_is_reloaded(make_node, autho
     wait_for(lambda: served_subject(node, authority) == "version 2", 20, "the new certificate")
 
 
-def reencoder(encoding: str, mark: bytes):
+def reencoder(encoding: str, heading: str = ""):
     def change(path):
-        path.write_bytes(mark + path.read_text().replace("\n", "\r\n").encode(encoding))
+        path.write_bytes((heading + path.read_text()).replace("\n", "\r\n").encode(encoding))
 
     return change
 
@@ -114,8 +114,8 @@ def reencoder(encoding: str, mark: bytes):
 @LONG
 @pytest.mark.parametrize(
     "change",
-    [reencoder("utf-8-sig", b""), reencoder("utf-16", b""), reencoder("latin-1", b"M\xfcller\r\n")],
-    ids=["byte order mark", "UTF-16", "a name in Latin-1"],
+    [reencoder("utf-8-sig"), reencoder("utf-16", "friendlyName: Müller\n"), reencoder("latin-1", "Müller\n")],
+    ids=["byte order mark", "a name in UTF-16", "a name in Latin-1"],
 )
 def test_files_saved_on_windows_are_accepted(make_node, authority, change):
     certificate, key = authority.issue("windows")

@@ -38,6 +38,26 @@ struct ImportReadersTests {
         ])
     func variable(text: String, value: String?) { #expect(variables(text)["A"] == value) }
 
+    private func values(_ text: String, _ dialect: EnvironmentDialect?) -> [String?] {
+        EnvironmentReader.read(secret(text), dialect: dialect).map { try? $0.value.get().unwipedString }
+    }
+
+    @Test("a file with CRLF gives the values of the file with LF", arguments: [nil] + EnvironmentDialect.allCases)
+    func windowsLineEnds(dialect: EnvironmentDialect?) {
+        let hasQuotes = dialect != .sops && dialect != .raw
+        let lines = ["A=b", "# c", ""] + (hasQuotes ? ["B=\"two", "lines\"", "C='two", "lines'", ""] : [])
+        let expected: [String?] = hasQuotes ? ["b", "two\nlines", "two\nlines"] : ["b"]
+        for lineEnd in ["\n", "\r\n"] { #expect(values(lines.joined(separator: lineEnd), dialect) == expected) }
+    }
+
+    @Test("among lines that end with LF, only a shell keeps a CRLF in quotes")
+    func mixedLineEnds() {
+        let text = "A='two\r\nlines'\nB=b\n"
+        #expect(values(text, .compose) == ["two\nlines", "b"])
+        #expect(values(text, .shell) == ["two\r\nlines", "b"])
+        #expect(values("A=a\r\nB=b\n", .sops) == [nil, "b"])
+    }
+
     @Test(
         "ambiguous lines are refused with a reason, and the rest is read",
         arguments: [

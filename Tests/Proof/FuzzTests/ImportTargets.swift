@@ -15,7 +15,8 @@ extension FuzzTarget {
 
     static let properties = FuzzTarget("properties", texts: [propertiesText]) { input in
         let content = SecretBytes(copying: input.span.bytes)
-        guard let text = TextEncoding.utf8(content) ?? PropertiesReader.utf8(fromLatin1: content) else { return false }
+        let decoded = try? TextEncoding.decode(content)
+        guard let text = decoded ?? PropertiesReader.utf8(fromLatin1: content) else { return false }
         precondition(text.isUTF8, "the conversion must yield UTF-8")
         return (try? PropertiesReader.read(text)) != nil
     }

@@ -65,7 +65,9 @@ extension SecretBytes {
     var isUTF8: Bool { withUnsafeBytes { $0.endOfUTF8(from: 0) == $0.count } }
 
     private var utf16Decoded: SecretBytes? {
-        if case .utf16 = withUnsafeBytes(TextEncoding.init) { TextEncoding.utf8(self) } else { nil }
+        let encoding = TextEncoding(guessing: self)
+        guard case .utf16 = encoding else { return nil }
+        return encoding.convert(self)
     }
 }
 

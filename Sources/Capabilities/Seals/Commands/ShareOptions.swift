@@ -28,7 +28,7 @@ package struct ShareOptions: ParsableArguments {
         }
         guard readsInput else { return }
         guard isatty(STDIN_FILENO) == 0 else { return Self.prompt(consume) }
-        _ = try Self.readLines(of: TextEncoding.ascii(Self.readStandardInput()), from: "standard input", consume)
+        _ = try Self.readLines(of: Self.readStandardInput(), from: "standard input", consume)
     }
 
     func collectShares(for labels: [SealLabel]) throws -> ShareCollector {
@@ -75,14 +75,12 @@ package struct ShareOptions: ParsableArguments {
         return false
     }
 
-    private static func readStandardInput() -> SecretBytes {
-        var count = 0
-        let buffer = SecretBytes(count: inputByteCountMax) { buffer in
-            while case let more = Glibc.read(
-                STDIN_FILENO, buffer.baseAddress?.advanced(by: count), buffer.count - count), more > 0
-            { count += more }
+    private static func readStandardInput() throws(CommandFailure) -> SecretBytes {
+        let content: SecretBytes
+        do { content = try SecretBytes.readAll(from: STDIN_FILENO, byteCountMax: inputByteCountMax) } catch {
+            throw CommandFailure(error.message(about: "standard input"))
         }
-        return SecretBytes(copying: buffer.bytes.extracting(0..<count))
+        return try TextFile.decode(content, named: "standard input", repairing: true)
     }
 
     /// Prompts for shares on the terminal. A typo rejects only that share, and keeps the shares entered before it.

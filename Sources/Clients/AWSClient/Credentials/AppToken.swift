@@ -94,9 +94,9 @@ package struct AppToken: Sendable {
     /// Splits a token of this version at its dots.
     private static func parts(of text: SecretBytes) throws(InvalidValue) -> [SecretBytes] {
         guard text.count <= byteCountMax else { throw InvalidValue("is too long for a token; set it to one token") }
-        let parts = text.withUnsafeBytes { bytes in
+        let parts = text.withoutByteOrderMark.withUnsafeBytes { bytes in
             func isSpace(_ byte: UInt8) -> Bool { byte == 0x20 || (0x09...0x0D).contains(byte) }
-            var rest = bytes.dropFirst(bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0).drop(while: isSpace)
+            var rest = bytes.drop(while: isSpace)
             while rest.last.map(isSpace) == true { rest = rest.dropLast() }
             guard !rest.isEmpty else { return [SecretBytes]() }
             return rest.split(separator: UInt8(ascii: "."), maxSplits: 3, omittingEmptySubsequences: false).map {

@@ -11,10 +11,11 @@ struct CredentialsFile {
     let config: SharedConfig
     private let secretsByPlaceholder: [String: SecretBytes]
 
+    /// - Parameter text: UTF-8 without a byte order mark.
     init(_ text: SecretBytes, kind: SharedConfig.Kind = .credentials) {
         var secrets: [String: SecretBytes] = [:]
         var masked: [UInt8] = []
-        (TextEncoding.utf8(text) ?? TextEncoding.ascii(text)).withUnsafeBytes { bytes in
+        text.withUnsafeBytes { bytes in
             var copiedCount = 0
             for line in bytes.split(whereSeparator: { "\r\n".utf8.contains($0) }) {
                 guard let separator = line.firstIndex(where: { "=:".utf8.contains($0) }),

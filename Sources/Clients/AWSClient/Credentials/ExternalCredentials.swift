@@ -22,9 +22,13 @@ package enum ExternalCredentials: Equatable, Sendable {
     }
 
     /// Parses the credentials JSON. Errors never quote the input.
-    private static func parse(_ text: SecretBytes, from sourceName: String, isFromProcess: Bool) throws(ClientFailure)
+    static func parse(_ output: SecretBytes, from sourceName: String, isFromProcess: Bool) throws(ClientFailure)
         -> AccessCredentials
     {
+        let text: SecretBytes
+        do { text = try TextEncoding.decode(output) } catch {
+            throw ClientFailure("the output of \(sourceName) \(error.rawValue)")
+        }
         func member(_ name: String, of json: JSONValue) throws(ClientFailure) -> String? {
             guard let value = json[name], value.kind != .null, value.text != "" else { return nil }
             guard let text = value.text, text.isVisibleASCII else {

@@ -54,7 +54,7 @@ package enum ClientIdentity: Equatable, Sendable {
         -> AccessCredentials
     {
         let file: CredentialsFile
-        do throws(KeyringError) { file = CredentialsFile(try PrivateFile.read(path), kind: kind) } catch {
+        do throws(KeyringError) { file = CredentialsFile(try PrivateFile.readText(path), kind: kind) } catch {
             throw ClientFailure("\(error)")
         }
         return try file.credentials(of: profile, path: path)

@@ -55,7 +55,7 @@ struct SharedProfiles {
 
     /// Accepts any mode, since only the use of a key or command in the file requires it to be private.
     private static func readCredentials(_ path: String) throws(CommandFailure) -> SecretBytes? {
-        if let text = try? PrivateFile.read(path) { return text }
+        if let text = try? PrivateFile.readText(path) { return text }
         var status = stat()
         guard stat(path, &status) == 0 else {
             guard errno != ENOENT, errno != ENOTDIR else { return nil }

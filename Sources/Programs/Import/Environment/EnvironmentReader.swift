@@ -54,7 +54,7 @@ struct EnvironmentReader {
     {
         var entries: [Entry] = []
         _ = SecretBytes(count: ValueBuilder.byteCountMax) { buffer in
-            entries = text.withUnsafeBytes { bytes in
+            entries = withUnixLineEnds(text, dialect: dialect).withUnsafeBytes { bytes in
                 let value = ValueBuilder(buffer: buffer, allowsEncrypted: allowsEncrypted)
                 let scanner = EnvironmentScanner(dialect: dialect, cursor: TextCursor(bytes[...]), valueBuilder: value)
                 var reader = EnvironmentReader(scanner)
@@ -63,6 +63,28 @@ struct EnvironmentReader {
             }
         }
         return entries
+    }
+
+    /// Replaces CRLF by LF, so that a file that was saved on Windows gives the same values.
+    ///
+    /// Shells and sops write a value's own carriage return as it is, so their files count as saved on Windows only if
+    /// every line ends with CRLF.
+    private static func withUnixLineEnds(_ text: SecretBytes, dialect: EnvironmentDialect?) -> SecretBytes {
+        text.withUnsafeBytes { bytes -> SecretBytes in
+            func startsCRLF(_ index: Int) -> Bool {
+                bytes[index] == UInt8(ascii: "\r") && index + 1 < bytes.count && bytes[index + 1] == UInt8(ascii: "\n")
+            }
+            let crlfCount = bytes.indices.count(where: startsCRLF)
+            let hasBareLineFeed = bytes.count(where: { $0 == UInt8(ascii: "\n") }) > crlfCount
+            if crlfCount == 0 || (hasBareLineFeed && (dialect == .shell || dialect == .sops)) { return text }
+            return SecretBytes(count: bytes.count - crlfCount) { converted in
+                var position = 0
+                for index in bytes.indices where !startsCRLF(index) {
+                    converted[position] = bytes[index]
+                    position += 1
+                }
+            }
+        }
     }
 
     private mutating func readAll() {

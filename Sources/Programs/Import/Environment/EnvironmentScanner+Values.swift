@@ -151,7 +151,7 @@ extension EnvironmentScanner {
             case "\\": decodeEscape(&text, quote: quote)
             case "$": decodeDollar(&text, quote: quote)
             case "\r" where dialect != .compose:
-                // Normalize line endings to LF, as a PEM key requires.
+                // A lone carriage return ends a line too.
                 if !text.take("\n"), dialect == .node { valueBuilder.refuse(Self.carriageReturnReason) }
                 valueBuilder.append("\n")
             default: valueBuilder.append(character)

@@ -56,9 +56,8 @@ struct PropertiesReader {
     ///   the euro sign of Windows-1252.
     static func utf8(fromLatin1 content: SecretBytes) -> SecretBytes? {
         content.withUnsafeBytes { bytes in
-            guard TextEncoding(of: bytes) == .utf8(start: 0), bytes.allSatisfy({ $0 < 0x80 || $0 > 0x9F }) else {
-                return nil
-            }
+            guard TextEncoding(markOf: content) == .utf8(start: 0), bytes.allSatisfy({ $0 < 0x80 || $0 > 0x9F })
+            else { return nil }
             return SecretBytes(count: bytes.count + bytes.count(where: { $0 >= 0x80 })) {
                 $0.copyBytes(from: bytes.lazy.flatMap { Unicode.Scalar($0).utf8 })
             }

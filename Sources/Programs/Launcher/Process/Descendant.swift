@@ -1,3 +1,4 @@
+internal import Crypto
 internal import FoundationEssentials
 internal import Glibc
 
@@ -62,10 +63,7 @@ struct Descendant {
         let descriptor = open("/proc/\(pid)/\(file)", O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return "" }
         defer { close(descriptor) }
-        var bytes: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 2_048)
-        while case let count = Glibc.read(descriptor, &chunk, chunk.count), count > 0 { bytes += chunk.prefix(count) }
-        return String(decoding: bytes, as: UTF8.self)
+        return (try? SecretBytes.readAll(from: descriptor, byteCountMax: 1 << 20))?.unwipedString ?? ""
     }
 }
 

@@ -121,7 +121,7 @@ enum MachineChecks {
     /// Checks that clients who trust `ca`, or else the system's CAs, accept the operator's own certificate.
     static func checkCertificate(_ files: (certificate: String, key: String), ca: String?, names: [String]) throws {
         let pem = try TextFile.readPEM(files.certificate)
-        let key = TextEncoding.ascii(try ValueInput.read(file: files.key))
+        let key = try TextFile.decode(ValueInput.read(file: files.key), named: "'\(files.key)'", repairing: true)
         do { try Credential(certificatePEM: pem, privateKeyPEM: key).checkHandshake() } catch {
             throw CommandFailure("'\(files.certificate)' and '\(files.key)' cannot be used for TLS: \(error.reason)")
         }

@@ -63,11 +63,11 @@ struct SetupToken {
 extension SetupToken {
     /// Ignores white space, which terminals and mail programs add to long lines.
     init(text: SecretBytes) throws {
-        let ascii = TextEncoding.ascii(text)
+        let decoded = try TextFile.decode(text, named: "the token", repairing: true)
         var bytes: [UInt8] = []
-        bytes.reserveCapacity(ascii.count)
+        bytes.reserveCapacity(decoded.count)
         defer { bytes.withUnsafeMutableBytes { wipe($0) } }
-        ascii.withUnsafeBytes { for byte in $0 where byte > 0x20 { bytes.append(byte) } }
+        decoded.withUnsafeBytes { for byte in $0 where byte > 0x20 { bytes.append(byte) } }
         guard bytes.starts(with: Self.prefix.utf8) else {
             throw CommandFailure(
                 (bytes.isEmpty ? "no token was given" : "the token does not begin with '\(Self.prefix)'")

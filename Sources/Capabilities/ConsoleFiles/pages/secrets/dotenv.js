@@ -27,14 +27,12 @@ function matchAt(pattern, text, position) {
 
 const lineAt = (text, position) => matchAt(/[^\n]*/y, text, position)[0];
 
-/**
- * Decodes a file as UTF-8 or UTF-16, since Windows editors may write a byte order mark or UTF-16. Without a mark,
- * UTF-16 is detected by a zero byte in the first character.
- */
+/** Decodes a file as UTF-8, or as UTF-16 if its byte order mark says so, as Windows editors write it. */
 export async function textOfFile(file) {
   if (file.size > 2 * LENGTH_MAX) throw new Error("This file is too large: a secret holds 64 KB. Choose another file.");
   const bytes = new Uint8Array(await file.arrayBuffer());
-  const encoding = bytes[0] === 0xfe || bytes[0] === 0 ? "utf-16be" : bytes[0] === 0xff || bytes[1] === 0 ? "utf-16le" : "utf-8";
+  const encoding = bytes[0] === 0xfe ? "utf-16be" : bytes[0] === 0xff ? "utf-16le" : "utf-8";
+  if (encoding === "utf-8" && bytes.includes(0)) throw new Error("This file has zero bytes, as UTF-16 without a byte order mark has. Save it as UTF-8.");
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
