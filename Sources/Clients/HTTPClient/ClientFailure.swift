@@ -1,3 +1,4 @@
+internal import Encodings
 internal import Glibc
 internal import NIOCore
 internal import NIOHTTP1
@@ -80,6 +81,18 @@ package struct ClientFailure: Error, CustomStringConvertible {
         let causes = (error as? NIOConnectionError)?.connectionErrors.map(\.error) ?? [error]
         isDNSChange = causes.contains { $0 is DNSChangeError }
         isConnectionLost = !isResponseTooLong && !(error is ResponseTimeoutError) && !isDNSChange
+    }
+
+    /// A connection through a proxy that could not be established.
+    ///
+    /// - Parameter proxy: Nil if `HTTPS_PROXY` is malformed.
+    init(_ error: any Error, at endpoint: APIEndpoint, throughProxyAt proxy: NodeAddress?, advice: String) {
+        let proxyName = proxy.map { "the proxy \($0)" } ?? "the proxy"
+        description =
+            "no answer from \(endpoint.url) through \(proxyName) (\(Self.reason(error, advice: advice))); "
+            + "to connect directly, add \(endpoint.address.host) to NO_PROXY"
+        isRetryable = true
+        certificateError = Self.certificateError(in: error)
     }
 
     /// Returns the failure to report for this attempt and the earlier ones at the same request. A status 500 outranks

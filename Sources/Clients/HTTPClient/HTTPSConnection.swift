@@ -53,36 +53,33 @@ package struct HTTPSConnection: Sendable {
         responseTimeout: TimeAmount,
         responseByteCountMax: Int = responseByteCountDefault, dnsPolicy: DNSChangePolicy? = nil
     ) async throws(ClientFailure) -> HTTPSConnection {
-        let address = endpoint.address
-        func connect(through proxy: OutgoingProxy?) async throws -> HTTPSConnection {
-            try await handshake(
-                endpoint, dialing: host, through: proxy, context: context, responseTimeout: responseTimeout,
-                responseByteCountMax: responseByteCountMax, dnsPolicy: dnsPolicy)
-        }
-        if let proxy = OutgoingProxy.choose(for: address, dialing: host, environmentValue: EnvironmentVariables.text) {
-            return try await ProxyFallback.open(endpoint, through: proxy, advice: advice) {
-                try await connect(through: $0)
-            }
-        }
-        do { return try await connect(through: nil) } catch { throw ClientFailure(error, at: endpoint, advice: advice) }
-    }
-
-    /// Has the proxy resolve the endpoint's name, and never connects directly.
-    ///
-    /// - Returns: Nil if no proxy is configured for the endpoint.
-    package static func openThroughProxy(
-        _ endpoint: APIEndpoint, context: TLSContext, advice: String, responseTimeout: TimeAmount
-    ) async throws(ClientFailure) -> HTTPSConnection? {
-        let host = endpoint.address.host
-        guard
-            let proxy = OutgoingProxy.choose(
-                for: endpoint.address, dialing: host, environmentValue: EnvironmentVariables.text)
-        else { return nil }
+        let proxy = OutgoingProxy.choose(
+            for: endpoint.address, dialing: host, environmentValue: EnvironmentVariables.text)
         do {
             return try await handshake(
-                endpoint, dialing: host, through: try proxy.mapError { ClientFailure($0.reason) }.get(),
-                context: context, responseTimeout: responseTimeout, responseByteCountMax: responseByteCountDefault)
-        } catch { throw ClientFailure(error, at: endpoint, advice: advice).withContext("through the proxy") }
+                endpoint, dialing: host, through: try proxy?.mapError { ClientFailure($0.reason) }.get(),
+                context: context, responseTimeout: responseTimeout, responseByteCountMax: responseByteCountMax,
+                dnsPolicy: dnsPolicy)
+        } catch {
+            guard let proxy else { throw ClientFailure(error, at: endpoint, advice: advice) }
+            throw ClientFailure(error, at: endpoint, throughProxyAt: try? proxy.get().address, advice: advice)
+        }
+    }
+
+    /// Returns the proxy's failure if `NO_PROXY` would cure it: the server completes a TLS handshake directly, but not
+    /// through the proxy. Sends no request.
+    package static func proxyFailure(reaching endpoint: APIEndpoint, tls: ClientTLS) async -> ClientFailure? {
+        guard endpoint.usesProxy, let context = try? tls.context() else { return nil }
+        do throws(ClientFailure) {
+            try await HTTPSConnection.open(endpoint, tls: tls).close()
+            return nil
+        } catch {
+            let direct = try? await handshake(
+                endpoint, dialing: endpoint.address.host, through: nil, context: context, responseTimeout: .seconds(5),
+                responseByteCountMax: responseByteCountDefault)
+            await direct?.close()
+            return direct == nil ? nil : error
+        }
     }
 
     private static func handshake(

@@ -21,11 +21,19 @@ struct OutgoingProxyTests {
         ("[fd00::1]:443", "0.0.0.0/0", false), ("[::1]:443", "", true), ("[::ffff:127.0.0.1]:443", "", true),
         ("127.9.9.9:443", "", true),
         ("10.0.0.1:443", "/,10.0.0.0/,10.0.0.0/-1", false), ("a.example.org.:443", "example.org", true),
-        ("example.org:443", "*.", false),
+        ("example.org:443", "*.", false), ("10.0.0.1:443", "::/0", false), ("10.0.0.1:443", "10.0.0.9/8", true),
     ])
     func noProxyListIsMatched(target: String, list: String, isDirect: Bool) throws {
         let proxy = try choice(target, ["HTTPS_PROXY": "proxy:3128", "NO_PROXY": list])
         #expect((proxy == nil) == isDirect)
+    }
+
+    @Test func failureNamesTheProxyAndNoProxy() throws {
+        let failure = ClientFailure(
+            ClientFailure("it closed the connection"), at: try APIEndpoint.parse("https://kms.example.org:8443"),
+            throughProxyAt: NodeAddress("proxy:3128"), advice: "")
+        #expect(failure.description.contains("through the proxy proxy:3128 (it closed the connection)"))
+        #expect(failure.description.hasSuffix("add kms.example.org to NO_PROXY") && failure.isRetryable)
     }
 
     @Test func noProxyMayMatchTheDialledAddress() throws {

@@ -31,7 +31,7 @@ from support.node import Node, executable, new_value
 from support.notifications import notify, running_receiver
 from support.operator import conclave, refusal
 from support.relay import relay
-from support.seals import operator, stdout_of
+from support.seals import add_shares, operator, stdout_of
 from support.vault import Import, running_vault
 from support.waiting import wait_for
 
@@ -187,7 +187,7 @@ def test_proxy_credentials_are_sent_but_never_printed(network: CorporateNetwork,
         f"http://user:{PASSWORD}": "is not an address like",
     }.items():
         error = refusal(cluster.list_functions(OUTSIDE, HTTPS_PROXY=url))
-        assert reason in error and "nor directly" in error and PASSWORD not in error and "Basic" not in error, error
+        assert reason in error and "NO_PROXY" in error and PASSWORD not in error and "Basic" not in error, error
     assert base64.b64encode(f"user:{PASSWORD}@/#%".encode()) in request_heads[0]
 
 
@@ -209,7 +209,7 @@ def test_https_proxy_needs_a_trusted_certificate(network: CorporateNetwork, clus
     assert succeeds_silently(cluster.list_functions(OUTSIDE, HTTPS_PROXY=url, SSL_CERT_FILE=str(network.root)))
 
 
-def test_falls_back_to_a_direct_connection_if_the_proxy_fails(network: CorporateNetwork, cluster: ExposedNode) -> None:
+def test_failing_proxy_is_not_bypassed(network: CorporateNetwork, cluster: ExposedNode) -> None:
     strict = network.start_proxy("ConnectPort 443")
     intercepting_port = network.listen(lambda connection: intercept_tls(connection, network))
     for url, reason in {
@@ -220,30 +220,16 @@ def test_falls_back_to_a_direct_connection_if_the_proxy_fails(network: Corporate
         f"http://127.0.0.1:{network.listen(lambda connection: connection.sendall(b'SSH-2.0') or connection.recv(4096))}": "not answer in HTTP",
         f"http://127.0.0.1:{intercepting_port}": "is not trusted",
     }.items():
-        done = cluster.list_functions(INSIDE, HTTPS_PROXY=url)
-        warning = json.loads(done.stderr)
-        assert done.returncode == 0 and "NO_PROXY" in warning["message"] and reason in warning["error"], warning
-
-    # A runner opens many connections, but tries the failing proxy only once.
-    before = len(strict.connect_targets)
-    with runner.running_runner(
-        cluster.node,
-        network.folder,
-        "--endpoint-url",
-        f"https://{INSIDE}:{cluster.port}",
-        HTTPS_PROXY=strict.url,
-    ) as running:
-        account = runner.Account(cluster.node)
-        for _ in range(2):
-            assert account.invoke(account.function("conclave.url")).error
-    assert running.log.count("NO_PROXY") == 1 and len(strict.connect_targets) - before == 1
+        error = refusal(cluster.list_functions(INSIDE, HTTPS_PROXY=url))
+        assert reason in error and f"add {INSIDE} to NO_PROXY" in error, error
+        assert succeeds_silently(cluster.list_functions(INSIDE, HTTPS_PROXY=url, NO_PROXY=INSIDE))
 
 
 @pytest.mark.real
 def test_hanging_proxy_times_out(network: CorporateNetwork, cluster: ExposedNode) -> None:
     port = network.listen(lambda connection: [connection.recv(4096) for _ in range(2)])
-    done = cluster.list_functions(INSIDE, HTTPS_PROXY=f"http://127.0.0.1:{port}")
-    assert done.returncode == 0 and "took too long" in done.stderr
+    error = refusal(cluster.list_functions(INSIDE, HTTPS_PROXY=f"http://127.0.0.1:{port}"))
+    assert "took too long" in error and "NO_PROXY" in error
 
 
 def intercept_tls(connection: socket.socket, company: CorporateNetwork) -> None:
@@ -290,6 +276,15 @@ def test_notifications_give_the_proxy_a_name_that_the_node_cannot_resolve(networ
         assert receiver.events("test") and network.proxy.connect_targets == [receiver.host]
 
 
+def test_notifications_do_not_bypass_a_failing_proxy(network: CorporateNetwork, make_node) -> None:
+    node = make_node().start(environment={"HTTPS_PROXY": f"http://127.0.0.1:{free_port()}"})
+    with running_receiver(network.folder, network.issue(), network.root) as receiver:
+        receiver.host = f"{INSIDE}:{network.expose(receiver.server_address[1])}"
+        receiver.add_to(node)
+        done = conclave("notify", "test", "ops", "--data-dir", node.data)
+        assert done.returncode == 1 and "NO_PROXY" in done.stdout + done.stderr and not receiver.events("test")
+
+
 def test_notifications_use_the_proxy_although_dns_is_silent(network: CorporateNetwork, make_node) -> None:
     name_server = network.stack.enter_context(socket.socket(type=socket.SOCK_DGRAM))
     name_server.bind(("127.0.0.1", 53))
@@ -306,16 +301,45 @@ def test_notifications_use_the_proxy_although_dns_is_silent(network: CorporateNe
         assert receiver.events("test") and b"outside" in name_server.recv(512, socket.MSG_DONTWAIT)
 
 
-def test_kms_seal_and_audit_sink_use_the_proxy_but_syslog_does_not(
-    network: CorporateNetwork, cluster: ExposedNode, make_node
-) -> None:
+def add_kms_seal(network: CorporateNetwork, cluster: ExposedNode, node: Node, host: str, **environment: str) -> None:
     kms = cluster.node
     credentials = network.folder / "credentials"
-    header = network.folder / "header"
     credentials.touch(0o600)
     credentials.write_text(
         f"[default]\naws_access_key_id = {kms.access_key_id}\naws_secret_access_key = {kms.secret_access_key}\n"
     )
+    key = kms.client(service="kms").create_key()["KeyMetadata"]["KeyId"]
+    options = ["--endpoint-url", f"https://{host}:{cluster.port}", "--region", kms.region, "--key-id", key]
+    options += ["--ca-bundle", kms.ca_file, "--credentials-file", credentials]
+    stdout_of(conclave("operator", "seal", "add", "kms", "--data-dir", node.data, *options, **environment))
+
+
+def test_check_fails_only_if_the_proxy_keeps_a_node_from_its_last_seal(
+    network: CorporateNetwork, cluster: ExposedNode, make_node
+) -> None:
+    strict = network.start_proxy("ConnectPort 443").url
+    node = make_node().start()
+    add_kms_seal(network, cluster, node, INSIDE)
+
+    def check(**environment: str) -> tuple[int, bool]:
+        done = conclave("operator", "check", "--data-dir", node.data, **{"NO_PROXY": "", **environment})
+        return done.returncode, f"add {INSIDE} to NO_PROXY" in done.stderr
+
+    assert check(HTTPS_PROXY=strict) == (0, True)
+    stdout_of(operator(node, "seal", "remove", "file"))
+    assert check(HTTPS_PROXY=strict) == (1, True)
+    assert check(HTTPS_PROXY=strict, NO_PROXY=INSIDE) == check(HTTPS_PROXY=network.proxy.url) == (0, False)
+    cluster.node.stop()
+    assert check(HTTPS_PROXY=strict) == check(HTTPS_PROXY=network.proxy.url) == (0, False)
+    cluster.node.start()
+    add_shares(node)
+    assert check(HTTPS_PROXY=strict) == (0, True)
+
+
+def test_kms_seal_and_audit_sink_use_the_proxy_but_syslog_does_not(
+    network: CorporateNetwork, cluster: ExposedNode, make_node
+) -> None:
+    header = network.folder / "header"
     header.write_text("Bearer word")
     with running_sink(network) as receiver:
         receiver.accepting.set()
@@ -335,28 +359,7 @@ def test_kms_seal_and_audit_sink_use_the_proxy_but_syslog_does_not(
         )
         node.start(environment={"HTTPS_PROXY": network.proxy.url})
         wait_for(lambda: receiver.posted and receiver.logged, 30, "the records")
-        key = kms.client(service="kms").create_key()["KeyMetadata"]["KeyId"]
-        stdout_of(
-            conclave(
-                "operator",
-                "seal",
-                "add",
-                "kms",
-                "--data-dir",
-                node.data,
-                "--endpoint-url",
-                f"https://{OUTSIDE}:{cluster.port}",
-                "--region",
-                kms.region,
-                "--key-id",
-                key,
-                "--ca-bundle",
-                kms.ca_file,
-                "--credentials-file",
-                credentials,
-                HTTPS_PROXY=network.proxy.url,
-            )
-        )
+        add_kms_seal(network, cluster, node, OUTSIDE, HTTPS_PROXY=network.proxy.url)
         stdout_of(operator(node, "seal", "remove", "file"))
         node.stop()
         node.start(environment={"HTTPS_PROXY": network.proxy.url}).stop()

@@ -81,16 +81,13 @@ final class Sender: Sendable {
     private static func connect(to endpoint: APIEndpoint, context: TLSContext) async throws -> HTTPSConnection {
         let timeout = TimeAmount.seconds(timeoutSeconds)
         try await refuseForbidden(host: endpoint.address.host)
-        var proxyFailure: ClientFailure?
-        do {
-            let connection = try await HTTPSConnection.openThroughProxy(
-                endpoint, context: context, advice: unknownCAAdvice, responseTimeout: timeout)
-            if let connection { return connection }
-        } catch { proxyFailure = error }
-        do {
+        guard endpoint.usesProxy else {
             return try await AddressGuard.connect(
                 to: endpoint, context: context, advice: unknownCAAdvice, responseTimeout: timeout)
-        } catch { throw proxyFailure ?? error }
+        }
+        return try await HTTPSConnection.open(
+            endpoint, dialing: endpoint.address.host, context: context, advice: unknownCAAdvice,
+            responseTimeout: timeout)
     }
 
     /// Throws if the host has only forbidden addresses. A name that does not resolve in time passes, since a proxy may

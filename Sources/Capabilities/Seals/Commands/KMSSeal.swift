@@ -12,6 +12,16 @@ struct KMSSeal {
     let key: ExternalKey
     let clusterID: String
 
+    private var tls: ClientTLS {
+        ClientTLS(caPath: key.authoritiesFile, unknownCAAdvice: "is the seal's --ca-bundle that of this KMS?")
+    }
+
+    /// Nil unless the KMS is up, and the proxy does not lead to it.
+    func proxyFailure() async -> ClientFailure? {
+        guard let endpoint = try? APIEndpoint.parse(key.endpoint) else { return nil }
+        return await HTTPSConnection.proxyFailure(reaching: endpoint, tls: tls)
+    }
+
     func encrypt(_ sealKey: SealKey) async throws -> SealLabel.Source {
         let answer = try await call("Encrypt", "Plaintext", sealKey.secret)
         var key = key
@@ -37,7 +47,6 @@ struct KMSSeal {
     private func call(_ operation: String, _ member: StaticString, _ bytes: SecretBytes) async throws -> SecretObject {
         let endpoint = try RawSetting(text: key.endpoint, origin: "--endpoint-url").parse(APIEndpoint.parse)
         let credentials = try credentials()
-        let tls = ClientTLS(caPath: key.authoritiesFile, unknownCAAdvice: "is the seal's --ca-bundle that of this KMS?")
         let connection = try await HTTPSConnection.open(endpoint, tls: tls, responseTimeout: .seconds(10))
         defer { Task { await connection.close() } }
         let answer = try await connection.post(

@@ -1,5 +1,6 @@
 internal import ClusterIdentity
-internal import CommandLine
+package import CommandLine
+internal import HTTPClient
 package import Keyring
 
 extension SealKeyProvider {
@@ -14,5 +15,24 @@ extension SealKeyProvider {
                 "\(error). If '\(readableKeyFile)' is the right file, it or '\(keyringFile)' is damaged: "
                     + "put back a copy, or \(NodeIdentity.replacementAdvice)")
         }
+    }
+
+    /// Tries the route to each KMS seal behind a proxy, and warns of those that are up but that it does not lead to.
+    ///
+    /// - Parameter isOpen: Whether a file or shares have opened the keyring.
+    /// - Throws: If that leaves the node no seal to wait for. A KMS that is down is no reason not to start.
+    package func checkRoutes(to labels: [SealLabel], isOpen: Bool) async throws(CommandFailure) {
+        var problems: [String] = []
+        for label in labels {
+            guard case .kms(let key, _) = label.source,
+                let failure = await KMSSeal(key: key, clusterID: clusterID).proxyFailure()
+            else { continue }
+            problems.append("the seal '\(label.name)' answers only without the proxy: \(failure)")
+        }
+        let awaitedCount = labels.filter { !$0.isFileBased }.count
+        if !isOpen, !problems.isEmpty, problems.count == awaitedCount {
+            throw CommandFailure(problems.joined(separator: ". "))
+        }
+        for problem in problems { FileHandles.printToStandardError("Warning: \(problem)") }
     }
 }
