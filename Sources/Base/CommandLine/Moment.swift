@@ -63,7 +63,7 @@ package struct Moment: Sendable {
         if case .absolute(let milliseconds) = value { milliseconds } else { nil }
     }
 
-    /// A spelling that nodes of earlier releases accept too. An age stays an age, so the node's clock resolves it.
+    /// The spelling that is sent to a node. An age stays an age, so the node's clock resolves it.
     package var canonicalText: String {
         switch value {
         case .absolute(let time): UTCTime(millisecondsSince1970: min(max(time, 0), Self.millisecondsMax)).text

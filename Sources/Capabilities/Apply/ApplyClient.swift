@@ -83,8 +83,8 @@ struct ApplyClient {
         try node().send(RecordAppliedRequest(update: update))
     }
 
-    /// Looks for typos in the first new patterns, each of which costs a search. A caller who may not search, or a node
-    /// of release 0.11.0, gives no warning.
+    /// Looks for typos in the first new patterns, each of which costs a search. A caller who may not search gets
+    /// no warning.
     func warnOfUnmatchedPatterns(in plan: Plan) async {
         var seen: Set<String> = []
         var failedKinds: Set<Bool> = []
@@ -155,6 +155,6 @@ struct ApplyClient {
 
 extension APIClient {
     fileprivate func callApply(_ operation: String, _ input: some Encodable) async throws -> SecretBytes {
-        try await query(operation, JSONText.bytes(input), allowsStaleRead: false, release: "0.11.0")
+        try await query(operation, JSONText.bytes(input), allowsStaleRead: false)
     }
 }

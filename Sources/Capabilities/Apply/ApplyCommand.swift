@@ -129,9 +129,6 @@ struct ApplyCommand: AsyncParsableCommand {
         let client = try ApplyClient(options.connect(), account: account)
         let secrets = try await FileSecrets(for: file, in: client.isOnNode && !onlyGrants ? secretsDir : nil)
         let plan = try await makePlan(file, at: path, secrets, client)
-        guard !strict || plan.otherRights != nil else {
-            throw CommandFailure("the node cannot list other rights for --strict; upgrade it to release 0.12.0")
-        }
         let remarks = plan.remarks
         var report = Report(
             changes: plan.summaries, drift: remarks.drift, notes: remarks.notes, otherRights: plan.otherRights,

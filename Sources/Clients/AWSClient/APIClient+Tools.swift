@@ -18,7 +18,7 @@ extension APIClient {
         }
         guard !cas.isEmpty else {
             throw ClientFailure(
-                "\(node.url) is not a Conclave cluster of release 0.12.0 or later; \(ClientSettings.otherServerAdvice)")
+                "\(node.url) is not a Conclave cluster; \(ClientSettings.otherServerAdvice)")
         }
         return (node, credentials.withLock { $0 })
     }

@@ -6,8 +6,7 @@ internal import NIOCore
 package import TLS
 
 extension APIEndpoint {
-    /// Downloads a cluster's own CAs, without credentials. Returns none from a node before release 0.12.0, or from a
-    /// server that is no cluster.
+    /// Downloads a cluster's own CAs, without credentials. Returns none from a server that is no cluster.
     package func offeredCAs(context: TLSContext) async throws(ClientFailure) -> [Certificate] {
         try await offeredCABundle(context: context).flatMap { try? Certificate.bundle(pem: $0) } ?? []
     }

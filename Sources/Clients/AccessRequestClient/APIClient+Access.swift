@@ -6,14 +6,7 @@ extension APIClient {
     /// Calls an operation on grants or access requests, and throws its refusal. All of them are safe to repeat.
     package func callAccessAPI(_ operation: String, _ write: (inout JSONWriter) -> Void) async throws -> JSONValue {
         let answer = try await call(operation, of: "Conclave", isIdempotent: true, write)
-        guard answer.code != "UnknownOperationException" else {
-            throw ClientFailure("the cluster does not offer \(operation); it needs Conclave 0.10.0 on all nodes")
-        }
-        // Release 0.10.0 ignores the lists of approvers, and then misses them.
-        guard answer.message != "MaxDurationSeconds and RotateAfter need Approvers." else {
-            throw ClientFailure("people, or several teams, as approvers need Conclave 0.11.0 on all nodes")
-        }
-        return try answer.successBody()
+        return try successBody(of: answer, to: operation)
     }
 
     /// Returns the elements of the list `member` from all pages.

@@ -17,8 +17,6 @@ extension APIClient {
                 json.member("RequestId", id)
                 json.member("MaxResults", Self.matchingNamesShown)
             }
-            // A node of release 0.10.0 cannot tell.
-            guard answer.code != "UnknownOperationException" else { return }
             text = Self.describeMatches(try answer.successBody(), of: pattern)
         } catch { text = "Warning: cannot tell which names match '\(pattern)': \(error)" }
         FileHandles.printToStandardError(text.asOneLine)

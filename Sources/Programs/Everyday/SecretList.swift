@@ -163,17 +163,7 @@ struct SecretList: AsyncParsableCommand {
     private func unknownAges(in results: SecretSearch.Results, of search: SecretSearch, _ client: APIClient)
         async throws -> String?
     {
-        func hasValue(_ secret: JSONValue) -> Bool {
-            guard case .object(let versions)? = secret["SecretVersionsToStages"] else { return false }
-            return versions.contains {
-                guard case .array(let labels) = $0.value else { return false }
-                return labels.contains { $0.text == "AWSCURRENT" }
-            }
-        }
         guard !NameSelection(search.prefix).isForParameters else { return nil }
-        if results.secrets.contains(where: { $0["ValueCreatedDate"] == nil && hasValue($0) }) {
-            return "Secrets may be missing: the node does not report the dates of values. Upgrade it to release 0.12.0."
-        }
         let hiddenCount = try await client.undescribableSecrets(in: search.prefix, besides: results.names).count {
             search.text.isEmpty || $0["Name"]?.text?.lowercased().firstRange(of: search.text.lowercased()) != nil
         }

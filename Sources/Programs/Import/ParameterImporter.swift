@@ -22,7 +22,7 @@ struct ParameterImporter {
         -> ImportReport.Entry
     {
         let (existingVersions, refusal) = try await cluster.history(ofParameter: name)
-        if refusal?.code != "ParameterNotFound" { try refusal?.requireParameterSuccess() }
+        if refusal?.code != "ParameterNotFound" { try refusal?.requireSuccess() }
         let plan = ParameterPlan(source: parameter.versions, existingVersions: existingVersions)
         if !plan.conflicts.isEmpty, !overwrites {
             let reason =
@@ -89,7 +89,7 @@ struct ParameterImporter {
             json.member("AllowedPattern", ifPresent: version.allowedPattern ?? previous?.allowedPattern.map { _ in "" })
             json.member("DataType", ifPresent: version.dataType)
         }
-        try answer.requireParameterSuccess()
+        try answer.requireSuccess()
         guard answer.json?["Version"]?.integer(in: 1...Int.max) == version.number else {
             throw InvalidValue("was changed in the cluster during the import; --overwrite gives it the source's value")
         }
@@ -132,28 +132,19 @@ struct ParameterImporter {
                 json.member("Value", "-")
                 json.member("KeyId", "conclave-import-asks-for-the-right")
             }
-            if !ErrorPhrase.keyWithoutSecureString.occurs(in: answer.message) { try answer.requireParameterSuccess() }
+            if !ErrorPhrase.keyWithoutSecureString.occurs(in: answer.message) { try answer.requireSuccess() }
         }
         guard let labels = plan.labels.values.first else { return }
         let answer = try await attachLabels(Int(Int32.max), labels, name)
         if answer.code != "ParameterNotFound", answer.code != "ParameterVersionNotFound" {
-            try answer.requireParameterSuccess()
+            try answer.requireSuccess()
         }
     }
 }
 
 extension SecretsAnswer {
-    /// - Throws: ``ClientFailure`` if the cluster does not support parameters; otherwise the same as
-    ///   ``requireSuccess()``.
-    fileprivate func requireParameterSuccess() throws {
-        guard code != "UnknownOperationException" else {
-            throw ClientFailure("the cluster cannot store parameters yet; upgrade all its nodes to release 0.9.0")
-        }
-        try requireSuccess()
-    }
-
     fileprivate func requireLabelsAttached() throws {
-        try requireParameterSuccess()
+        try requireSuccess()
         let invalidLabels = json?.list("InvalidLabels").compactMap(\.text) ?? []
         guard invalidLabels.isEmpty else {
             throw InvalidValue(

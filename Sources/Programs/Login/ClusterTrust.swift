@@ -50,8 +50,7 @@ enum ClusterTrust: Equatable {
         let offered = try await endpoint.offeredCAs(context: context)
         guard !offered.isEmpty else {
             throw ClientFailure(
-                "\(endpoint.url) offers no CA to verify it with; check the address or, for a cluster before 0.12.0, "
-                    + "give its CA with --ca-bundle instead of --ca-fingerprint")
+                "\(endpoint.url) offers no CA to verify it with; check that it is the cluster's address")
         }
         // Anybody can send a copy of the right CA, or add another one to it. So each must verify the server by itself.
         let candidates = offered.filter { fingerprint == nil || $0.sha256 == fingerprint }

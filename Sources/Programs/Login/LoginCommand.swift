@@ -86,9 +86,9 @@ package struct LoginCommand: AsyncParsableCommand {
             region = configuredRegion
         }
         try await LoginCache(sessionARN: session, directory: profile.cacheDirectory).write(grant.token)
-        let usesOnlyPublicURL = grant.nodes == [] && target.endpoints[0] == (try? APIEndpoint.parse(target.publicURL))
+        let usesOnlyPublicURL = grant.nodes.isEmpty && target.endpoints[0] == (try? APIEndpoint.parse(target.publicURL))
         try await edit.write(
-            session: session, region: region, nodes: target.endpoints + (grant.nodes ?? []),
+            session: session, region: region, nodes: target.endpoints + grant.nodes,
             listsNodes: !usesOnlyPublicURL,
             trust: await target.trustToSave(savedCAFile: edit.savedCAFile))
         if usesOnlyPublicURL, profile[SharedConfig.nodesKey] != nil {

@@ -33,10 +33,9 @@ struct OwnAccessReport: Encodable {
     let grants: [Row]
     let notes: [String]
 
-    /// Fails unless the caller is a signed-in person, and for a node of release 0.10.0 or older.
+    /// Fails unless the caller is a signed-in person.
     init?(asking client: APIClient) async throws {
         let answer = try await client.call("DescribeOwnAccess", of: "Conclave", isIdempotent: true) { _ in }
-        guard answer.code != "UnknownOperationException" else { return nil }
         let body = try answer.successBody()
         guard body["Teams"] != nil else { return nil }
         teams = body.list("Teams").compactMap(\.text)

@@ -9,8 +9,8 @@ internal import Synchronization
 
 /// Gives a node that has joined the cluster's public names, once, unless it has names or a certificate of its own.
 ///
-/// The names are stored with the node's others. A marker file keeps the job across restarts, since nodes before release
-/// 0.13.0 do not report their names.
+/// The names are stored with the node's others. A marker file keeps the job across restarts, since the other nodes may
+/// not answer in time.
 final class NameInheritance: Sendable {
     /// How long the node's start waits for its peers to answer.
     private static let startDelayMax = Duration.seconds(2)

@@ -159,7 +159,7 @@ struct AccessRequestStateTests {
         #expect(open == (try fixture.store.accessRequests.open().reversed()))
     }
 
-    @Test("the bytes of a request with lists are fixed, and need level 10")
+    @Test("the bytes of a request with lists are fixed")
     func formatWithLists() throws {
         var record = request()
         var basic: [UInt8] = []
@@ -173,7 +173,6 @@ struct AccessRequestStateTests {
         #expect(bytes == expected)
         let decoded = try ByteReader.decode(bytes.span.bytes, AccessRequestRecord.init(from:))
         #expect(decoded == record)
-        #expect([request(), record].map { AccessRequestCommand.create($0).level } == [.v0_10, .v0_11])
     }
 
     @Test("the bytes of the commands are fixed")

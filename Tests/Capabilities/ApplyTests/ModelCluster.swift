@@ -1,10 +1,10 @@
 import IAM
-import Identities
 import SignIn
 import State
 import Testing
 
 @testable import Apply
+@testable import Identities
 @testable import Providers
 
 /// An account and its sign-in settings, which real plans change step by step.
@@ -61,12 +61,19 @@ struct ModelCluster {
         }
     }
 
-    /// Changes the account as one call to the API does.
+    /// Changes the account as one call to the API does, or did at feature level 11.
     mutating func byHand(at level: FeatureLevel = .newest, _ change: (inout GrantEditor) throws -> Void) throws {
         _ = identities.takeChanges()
         var editor = editor
         try change(&editor)
-        editor.identities.trackRevocations(since: identities, by: "ann", at: 0) { $0 <= level }
+        var tracked = editor.identities
+        tracked.trackRevocations(since: identities, by: "ann", at: 0)
+        guard level < .v0_13 else { return identities = tracked }
+        // That level stored no details, and no revocation of a provider.
+        for var revocation in tracked.allRevocations where revocation.granteeKind != GrantRevocation.providerKind {
+            revocation.details = nil
+            editor.identities.put(revocation)
+        }
         identities = editor.identities
     }
 

@@ -48,7 +48,6 @@ struct LoginHoldersTests {
             reason: "r", durationSeconds: 60, approvers: "t", rotatesAfter: false, createdAt: now, grantExpiresAt: nil,
             coversPersonalLogin: true)
         let approver = AccessRequestRecord.Person(issuer: "i", subject: "bob", email: nil, name: "bob")
-        #expect(AccessRequestCommand.create(request).level == .v0_13)
         try apply(PutLoginHolders(holders: LoginHolders(of: "a", ["x"])))
         try apply(AccessRequestCommand.create(request))
         try apply(AccessRequestCommand.answer(request.id, isApproved: true, by: approver, team: "t"))

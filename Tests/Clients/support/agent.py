@@ -100,7 +100,7 @@ class FakeCluster:
                 f"<ErrorResponse><Error>{code}<Message>it&apos;s not for you</Message></Error></ErrorResponse>",
             )
         if headers["x-amz-target"] == "Conclave.WatchSecrets":
-            # Respond as release 0.8.0 does, which makes the agent fall back to polling.
+            # A refusal makes the agent fall back to polling.
             return 400, json.dumps({"__type": "UnknownOperationException"})
         if "x-amz-target" in headers:
             return self._value(headers, json.loads(body))

@@ -1,7 +1,6 @@
 package import API
 package import Identities
 package import JSON
-package import State
 
 /// The limits of the members that grants and requests share.
 package enum GrantShapes {
@@ -131,11 +130,10 @@ extension JSONWriter {
 
 extension SecretGrant.Access {
     /// What to tell whoever gives this right for a limited time.
-    package func temporaryAccessWarnings(byApproval: Bool, at level: FeatureLevel) -> [String] {
+    package func temporaryAccessWarnings(byApproval: Bool) -> [String] {
         guard self == .admin else { return [] }
         let sessions =
-            byApproval && level >= .v0_11
-            ? "" : " If you end the access early, their sessions from AssumeRole last up to an hour longer."
+            byApproval ? "" : " If you end the access early, their sessions from AssumeRole last up to an hour longer."
         return [
             "An administrator can make their access permanent, for example with a new grant or an access key."
                 + sessions

@@ -64,8 +64,7 @@ enum CreateAccessRequest: RequestOperation {
             return (grant, terms, try coversPersonalLogin(pattern, call))
         }.flatMap { grant, terms, coversPersonalLogin throws(APIError) in
             let random = SHA256.hash(SecureRandom.bytes(16).span.bytes).hex.prefix(AccessRequestRecord.idByteCount / 2)
-            let storesAddresses = try call.store.runQuery { try $0.level() } >= .v0_11
-            let addresses = caller.addresses.filter { storesAddresses && $0 != person.email }
+            let addresses = caller.addresses.filter { $0 != person.email }
             let request = AccessRequestRecord(
                 id: AccessRequestRecord.idPrefix(of: person.subject) + random, account: call.account,
                 grantID: grant.id, requester: person, right: right, pattern: pattern.text, reason: input.reason,
@@ -90,8 +89,8 @@ enum CreateAccessRequest: RequestOperation {
 
     private static func coversPersonalLogin(_ pattern: SecretPattern, _ call: Call) throws(APIError) -> Bool {
         let registries = call.services.state.components(of: (any PersonalLoginRegistry).self)
-        return try call.store.runQuery { store in
-            try store.level() >= .v0_13 && registries.contains { try $0.hasLogin(matching: pattern, in: call.account) }
+        return try call.store.runQuery { _ in
+            try registries.contains { try $0.hasLogin(matching: pattern, in: call.account) }
         }
     }
 
@@ -239,9 +238,8 @@ extension RequestCaller {
             return .now(response(request))
         }
         guard request.state == .pending, let person else { throw AccessRequestFailure.notPending.apiError }
-        let level = try call.store.runQuery { try $0.level() }
         return try propose(
             .answer(id, isApproved: isApproved, by: person, team: request.approvers), on: id,
-            warnings: isApproved ? request.right.temporaryAccessWarnings(byApproval: true, at: level) : [])
+            warnings: isApproved ? request.right.temporaryAccessWarnings(byApproval: true) : [])
     }
 }

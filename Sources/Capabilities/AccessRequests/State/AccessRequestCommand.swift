@@ -96,8 +96,6 @@ extension AccessRequestCommand: StateCommand {
         }
     }
 
-    package var level: FeatureLevel { if case .create(let request) = self { request.level } else { .v0_10 } }
-
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
         case .answer(_, isApproved: true, _, _), .end, .expire:

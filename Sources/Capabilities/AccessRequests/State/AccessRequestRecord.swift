@@ -159,15 +159,6 @@ extension AccessRequestRecord: StateRow {
         return approverList == nil && unverifiedAddresses.isEmpty ? .basic : .withLists
     }
 
-    /// The feature level from which nodes can read this record.
-    var level: FeatureLevel {
-        switch format {
-        case .basic: .v0_10
-        case .withLists: .v0_11
-        case .forPersonalLogin: .v0_13
-        }
-    }
-
     package func write(to bytes: inout [UInt8]) {
         bytes.write(format.rawValue)
         bytes.write(id)

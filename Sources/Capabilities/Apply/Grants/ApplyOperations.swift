@@ -90,13 +90,8 @@ enum ApplyAccessGrant: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         let change = try change(in: input)
-        let settings = try call.read {
-            (try GrantQuery.upgradeBlocker(in: $0, for: change.grantChanges), try $0.signIn.settings())
-        }
-        return try settings.flatMap { state throws(APIError) in
-            let (blocker, signIn) = state
-            if let blocker { throw APIError(.invalidRequest, blocker) }
-            return try call.changeIdentities(isByHand: false) { identities -> Result<NoOutput, APIError> in
+        return try call.read { try $0.signIn.settings() }.flatMap { signIn throws(APIError) in
+            try call.changeIdentities(isByHand: false) { identities -> Result<NoOutput, APIError> in
                 var editor = GrantEditor(identities: identities, signIn: signIn, now: call.epochSeconds)
                 do {
                     try change.apply(to: &editor)
@@ -121,8 +116,6 @@ enum ApplyAccessGrant: Operation {
 /// One write of a ``GrantPlan``.
 protocol GrantWrite: Encodable, Sendable {
     var summary: ChangeSummary { get }
-    /// The write itself, if it changes a grant.
-    var grantChanges: [Change<DeclaredGrant>] { get }
 
     func apply(to editor: inout GrantEditor) throws
 }
@@ -137,14 +130,10 @@ extension GrantWrite {
 }
 
 extension Change: GrantWrite where Item == DeclaredGrant {
-    var grantChanges: [Change<DeclaredGrant>] { [self] }
-
     func apply(to editor: inout GrantEditor) throws { try editor.apply(self) }
 }
 
 extension RevocationChange: GrantWrite {
-    var grantChanges: [Change<DeclaredGrant>] { [] }
-
     func apply(to editor: inout GrantEditor) throws { try editor.apply(self) }
 }
 

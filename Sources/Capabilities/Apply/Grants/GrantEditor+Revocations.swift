@@ -13,8 +13,7 @@ struct RevocationChange: Codable, Equatable, Sendable {
     /// Nil for a revocation without ``GrantRevocation/details``.
     var revision: Int?
 
-    /// Whether the change records that a file has replaced the grant's line. It has no member of its own, since a
-    /// client of release 0.12.0 would drop that.
+    /// Whether the change records that a file has replaced the grant's line.
     var marksLineReplaced: Bool { newFiles == oldFiles }
 
     var summary: ChangeSummary {
@@ -38,8 +37,7 @@ extension GrantEditor {
             ? stored == nil || stored?.details?.isLineReplaced == true : stored?.managedBy ?? [] == change.newFiles
         guard !isDone else { return }
         guard let revocation = stored, revocation.managedBy == change.oldFiles, ManagedBy.isValid(change.newFiles),
-            // A client of release 0.12.0 drops the revision.
-            change.revision == nil || change.revision == revocation.details?.revision
+            change.revision == revocation.details?.revision
         else {
             throw CommandFailure("the revocation has changed since the plan was made")
         }

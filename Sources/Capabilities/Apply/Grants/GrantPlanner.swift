@@ -13,7 +13,6 @@ struct GrantPlan: Codable, Equatable, Sendable {
     var changes: [Change<DeclaredGrant>] = []
     /// Its notes are the rights that the file does not control.
     var remarks = Remarks()
-    // A node of release 0.11.0 sends none of the next three, and notes only some of the other rights.
     var revocationChanges: [RevocationChange]?
     /// The ``OtherRights/serviceRoles``.
     var serviceRoles: [String]?
@@ -185,7 +184,7 @@ struct GrantPlanner {
     private mutating func checkTerms(of change: GrantChange, prunes: Bool) {
         guard !change.changesOnlyOwners else { return }
         if let new = change.new?.item, new.approval != nil {
-            let warnings = new.right.temporaryAccessWarnings(byApproval: true, at: .v0_11)
+            let warnings = new.right.temporaryAccessWarnings(byApproval: true)
             plan.remarks.warnings += warnings.map { "\(new.label): \($0)" }
         }
         guard let old = change.old?.item else { return }

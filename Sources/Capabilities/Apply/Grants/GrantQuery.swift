@@ -50,7 +50,6 @@ struct GrantQuery: Codable, Sendable {
             return plan
         }
 
-        if let blocker = try Self.upgradeBlocker(in: store, for: plan.changes) { plan.remarks.blockers.append(blocker) }
         // The state machine refuses changes to a copied account.
         if let home = try store.schema.pairedClusters?.homeCluster(of: account, in: store) {
             plan.remarks.blockers.append("region \(home) is home to the account \(account); change it there")
@@ -106,17 +105,5 @@ struct GrantQuery: Codable, Sendable {
             if hasKeys || allowed.contains(trust.issuer) { return trust.warnings }
             return trust.warnings + ["jobs are refused until an operator adds \(trust.issuerURL) to 'providers'"]
         }
-    }
-
-    /// Returns why nothing can be applied yet. An earlier release would drop the record of which file manages an item,
-    /// or could not read a grant to audit.
-    static func upgradeBlocker(in store: StateStore, for changes: [Change<DeclaredGrant>] = []) throws -> String? {
-        let (needed, requirement): (FeatureLevel, String) =
-            changes.contains { $0.new?.item.right == .audit }
-            ? (.v0_12, "a grant to audit needs release 0.12.0") : (.v0_11, "applying a file needs release 0.11.0")
-        let place =
-            try store.level() < needed
-            ? "on all nodes" : store.downstreamClusters(below: needed).first.map { "in the region \($0)" }
-        return place.map { "\(requirement) \($0); finish the upgrade" }
     }
 }

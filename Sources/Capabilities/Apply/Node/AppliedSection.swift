@@ -56,7 +56,6 @@ struct SetAppliedSection: StateCommand, Equatable, Sendable {
         bytes.write(optional: json)
     }
 
-    var level: FeatureLevel { .v0_13 }
     var lowDiskExemption: Revocation? { nil }
     var requiresConfirmedTime: Bool { false }
 

@@ -149,9 +149,6 @@ extension GrantWrite {
     fileprivate func apply(in account: String, on node: NodeContext) async throws {
         let services = try await node.caughtUpServices()
         let account = try accountID(account)
-        if let blocker = try GrantQuery.upgradeBlocker(in: services.state.store, for: grantChanges) {
-            throw CommandFailure(blocker)
-        }
         let signIn = try services.state.store.signIn.settings()
         do {
             try await AccountManager(services).changeIdentities(account) { identities throws(IdentityFailure) in

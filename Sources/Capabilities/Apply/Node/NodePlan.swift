@@ -43,7 +43,6 @@ struct NodePlan {
         identitySteps += removals
         if let schedule = file.schedule { planSchedule(schedule) }
         if let receivers = file.receivers { planReceivers(receivers) }
-        if let blocker = state.blocker, !(identitySteps + otherSteps).isEmpty { remarks.blockers.append(blocker) }
     }
 
     /// Leaves out sign-in if it would give back what somebody has taken by hand. As with a ``RevocationChange``, that

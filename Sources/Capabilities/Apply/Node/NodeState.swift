@@ -14,9 +14,7 @@ struct NodeState: Codable {
     var schedule: ScheduleSettings?
     var receivers: [Managed<ReceiverSettings>] = []
     var accounts: [String] = []
-    /// Why nothing can be applied yet.
-    var blocker: String?
-    /// Nil before feature level 12.
+    /// Nil from a node of release 0.13.0 whose upgrade is held.
     var applied: AppliedSettings?
 
     func provider(named name: String?) -> ProviderSettings.Stored? { providers.first { $0.settings.name == name } }
@@ -35,8 +33,7 @@ extension NodeState {
         self.init(
             providers: try ProviderSettings.all(in: store), schedule: try store.backups.scheduleSettings(),
             receivers: try ReceiverSettings.all(in: store).map { Managed(item: $0.settings, managedBy: $0.managedBy) },
-            accounts: try store.accounts().map(\.description), blocker: try GrantQuery.upgradeBlocker(in: store))
-        if try store.level() >= .v0_13 { applied = try AppliedSettings(store) }
+            accounts: try store.accounts().map(\.description), applied: try AppliedSettings(store))
         guard let (settings, secret) = try store.signIn.client() else { return }
         let rule = provider(named: settings.issuerName).flatMap { $0.isOnlyForSignIn ? $0.settings : nil }
         signIn = DeclaredSignIn(

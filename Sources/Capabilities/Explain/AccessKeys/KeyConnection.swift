@@ -30,8 +30,7 @@ struct KeyConnection {
         }
         guard let offered = try? Certificate.bundle(pem: pem) else {
             throw CommandFailure(
-                "nothing was changed, since \(server.url) offers no CA; check that it is a cluster of release 0.12.0 or later"
-            )
+                "nothing was changed, since \(server.url) offers no CA; check that it is a Conclave cluster")
         }
         region = settings.region
         cas = offered

@@ -63,7 +63,7 @@ struct AccessCommands: AsyncParsableCommand {
             let query = ExplainAccess(
                 principal: principal, action: action, resource: resource, context: try Self.context(facts))
             let transport = try options.connect()
-            let answer = try await transport.explain(query)
+            let answer = try await transport.send(query)
             FileHandles.print(
                 options.format == .json ? JSONText.line(answer) : LineWrapping.wrap(AccessReport(answer).text))
             if options.format == .text { transport.printNotes(after: answer.changes.map(\.sentence)) }
@@ -127,18 +127,5 @@ struct AccessReport {
                 "\nPolicies also ask for \(keys), which only a real call has. Say what it would be: --context \(key)=VALUE\n"
         }
         return text
-    }
-}
-
-extension QueryTransport {
-    /// Sends the query, and fills this cluster's endpoint into the commands that a node of 0.12.0 or older suggests.
-    func explain(_ query: ExplainAccess) async throws -> AccessAnswer {
-        var answer = try await send(query)
-        guard answer.changes.map(\.text).contains(where: AWSCommand.hasEndpointPlaceholder), let endpoint = endpoint()
-        else {
-            return answer
-        }
-        answer.changes = answer.changes.map { Advice(AWSCommand.fillingPlaceholder($0.sentence, endpoint: endpoint)) }
-        return answer
     }
 }

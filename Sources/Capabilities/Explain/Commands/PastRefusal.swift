@@ -40,7 +40,7 @@ struct PastRefusal: Encodable {
                 return [refusal]
             }
             do {
-                refusal.answer = try await transport.explain(call.query(for: message, overrides: context))
+                refusal.answer = try await transport.send(call.query(for: message, overrides: context))
             } catch {
                 refusal.problem = "\(error)"
             }

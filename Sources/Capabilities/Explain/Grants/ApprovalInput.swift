@@ -45,7 +45,6 @@ struct ApprovalInput: InputStructure {
 
     private func approvers() throws(APIError) -> [AccessGrant.Grantee]? {
         guard teams != nil || people != nil else { return team.map { [.team($0)] } }
-        // A node of release 0.10.0 ignores the lists, and would grant without approval. It refuses this combination.
         guard team == nil, maxSeconds != nil else {
             throw APIError(
                 .validation, "Give ApproverTeams and ApproverPeople with MaxDurationSeconds, and no Approvers.")

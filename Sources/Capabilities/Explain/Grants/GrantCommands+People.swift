@@ -41,9 +41,6 @@ extension AccessCommands.Grant {
         options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
         result.replaced?.warnOfConsequences(replacedBy: result.grant)
         for warning in result.warnings { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
-        guard !target.showNames || result.grant.showNames == true else {
-            throw CommandFailure("the grant was made without --show-names, which needs Conclave 0.11.0 on all nodes")
-        }
         if let pattern { await client.warnIfNothingMatches(pattern) }
     }
 }
@@ -74,9 +71,7 @@ extension AccessCommands.Revoke {
             lines.append("The grants of their teams still count. See who has access: conclave access who-can SECRET")
         }
         options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
-        for removed in answer.list("Removed") {
-            GrantRow(removed).warnOfConsequences(isRecorded: other.recordsRevocations)
-        }
+        for removed in answer.list("Removed") { GrantRow(removed).warnOfConsequences() }
         if result.changed { other.printNotes() }
         guard result.changed else {
             throw CommandFailure(
@@ -100,14 +95,13 @@ extension AccessCommands {
 
         @OptionGroup var options: ClientOptions
 
-        /// A node of release 0.11.0 reports neither other rights nor service roles.
         private struct Result: Encodable {
             let grants: [GrantRow]
-            let otherRights: [String]?
-            let serviceRoles: [String]?
+            let otherRights: [String]
+            let serviceRoles: [String]
 
             var otherText: String {
-                [("These give access too:", otherRights ?? []), ("Functions and runners:", serviceRoles ?? [])]
+                [("These give access too:", otherRights), ("Functions and runners:", serviceRoles)]
                     .filter { !$0.1.isEmpty }
                     .map { title, lines in "\n\(title)\n" + lines.map { "  \($0.asOneLine)\n" }.joined() }.joined()
             }
@@ -142,8 +136,8 @@ extension AccessCommands {
                 : "\nWarning: \(AccessGrant.sharedRoleWarning)\n" + sharedRights.map { "  \($0.asOneLine)\n" }.joined()
             let others = try await client.callAccessAPI(ListAccessGrants.name) { $0.member("OtherRights", true) }
             let result = Result(
-                grants: grants, otherRights: others.texts(ifPresent: "OtherRights"),
-                serviceRoles: others.texts(ifPresent: "ServiceRoles"))
+                grants: grants, otherRights: others.list("OtherRights").compactMap(\.text),
+                serviceRoles: others.list("ServiceRoles").compactMap(\.text))
             let table =
                 grants.isEmpty
                 ? "There are no grants. Make one: conclave access grant --team TEAM --read 'FOLDER/*'\n"
@@ -236,9 +230,7 @@ struct GrantRow: Encodable {
     }
 
     /// Warns of what follows from removing or replacing this grant.
-    ///
-    /// - Parameter isRecorded: See ``OtherAccess/recordsRevocations``.
-    func warnOfConsequences(replacedBy new: GrantRow? = nil, isRecorded: Bool = true) {
+    func warnOfConsequences(replacedBy new: GrantRow? = nil) {
         for file in managedBy ?? [] {
             let name = file.asOneLine
             let text =
@@ -248,7 +240,7 @@ struct GrantRow: Encodable {
                             + "the grant now allows less, and changes the grant back if it allows more."
                         : "the file '\(name)' cannot restore its permanent grant; for that, grant it without --for."
                 } else {
-                    GrantRevocation.warning(aboutFile: name, isRecorded: isRecorded)
+                    GrantRevocation.warning(aboutFile: name)
                 }
             FileHandles.printToStandardError("Warning: \(text)")
         }

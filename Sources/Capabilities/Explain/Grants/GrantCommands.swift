@@ -92,7 +92,7 @@ extension AccessCommands {
             if let repository, keptReason == nil {
                 // Without a row, the caller may not list the grants, and another call would be denied too.
                 let other = row == nil ? nil : await otherAccess()
-                if changed, let other { row?.warnOfConsequences(isRecorded: other.recordsRevocations) }
+                if changed { row?.warnOfConsequences() }
                 options.printResult(
                     Change(
                         principal: arn, policyName: grant.policyName, changed: true, stillAllowedBy: [], unchecked: [],
@@ -113,7 +113,7 @@ extension AccessCommands {
             lines += remaining.unchecked.map { "Not checked: " + $0 }
             if let keptReason { lines.append(keptReason.sentences) }
             let other = await otherAccess()
-            if changed { row?.warnOfConsequences(isRecorded: other.recordsRevocations) }
+            if changed { row?.warnOfConsequences() }
             options.printResult(
                 Change(
                     principal: arn, policyName: grant.policyName, changed: changed,

@@ -124,7 +124,6 @@ enum PutAccessGrant: GrantChange {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         try call.whenCurrent().flatMap { call throws(APIError) in
             let grant = try makeGrant(input, call.store.runQuery { try $0.signIn.settings() }, at: call.epochSeconds)
-            try requireUpgrade(for: grant, call)
             let replacement = try GrantReplacement(
                 grantID: input.replacedID, keepsExpiry: input.keepsExpiry, hasDuration: input.durationSeconds != nil)
             let identities = try call.services.identities.currentAccount(call.account)?.identities
@@ -167,7 +166,7 @@ enum PutAccessGrant: GrantChange {
         var check = try GrantWarnings(call, store, ignoring: old)
         let warnings = check?.warnings(aboutNew: grant) ?? []
         guard grant.expiresAt != nil || grant.approval != nil else { return warnings }
-        return grant.right.temporaryAccessWarnings(byApproval: grant.approval != nil, at: try store.level()) + warnings
+        return grant.right.temporaryAccessWarnings(byApproval: grant.approval != nil) + warnings
     }
 
     fileprivate static func makeGrant(_ input: Input, _ settings: SignInSettings?, at now: Int64) throws(APIError)
@@ -198,23 +197,6 @@ enum PutAccessGrant: GrantChange {
         grant.requiresSecondFactor = input.requiresSecondFactor
         grant.approval = approval
         return grant
-    }
-
-    /// Nodes of an earlier release ignore grants or some of their terms, so rights would differ from node to node.
-    private static func requireUpgrade(for grant: AccessGrant, _ call: Call) throws(APIError) {
-        let hasNewTerms = grant.approval.map { $0.approverList != nil || $0.showsNames } ?? false
-        let (needed, requirement): (FeatureLevel, String) =
-            if grant.right == .audit {
-                (.v0_12, "Grants to audit need release 0.12.0")
-            } else if hasNewTerms {
-                (.v0_11, "Visible names, and people or several teams as approvers, need release 0.11.0")
-            } else {
-                (.v0_10, "Grants to teams and people need release 0.10.0")
-            }
-        let (level, regions) = try call.store.runQuery { (try $0.level(), try $0.downstreamClusters(below: needed)) }
-        guard level < needed || !regions.isEmpty else { return }
-        let place = level < needed ? "on all nodes" : "in the region \(regions[0]), which shares this account"
-        throw APIError(.invalidRequest, "\(requirement) \(place). Finish the upgrade.")
     }
 }
 
@@ -260,11 +242,7 @@ enum DeleteAccessGrant: GrantChange {
     private static func recordOffboarding(of person: AccessGrant.Grantee, _ call: Call) throws(APIError)
         -> Reply<ClosureOutput>
     {
-        guard try call.store.runQuery({ try AccountIdentities.isSupported(.v0_13, in: $0) }) else {
-            throw APIError(
-                .invalidRequest, "OffboardedPerson needs release 0.13.0 on all nodes and regions. Finish the upgrade.")
-        }
-        return try call.changeIdentities { identities throws(IdentityFailure) in
+        try call.changeIdentities { identities throws(IdentityFailure) in
             identities.recordOffboarding(of: person, by: call.principal.arn, at: call.epochSeconds)
             let isRecorded = identities.offboarding(of: person) != nil
             return ClosureOutput { $0.member("Changed", isRecorded) }

@@ -7,8 +7,6 @@ internal import Identities
 internal import JSON
 
 /// A role, user or group whose policies a command reads and changes. Every call is idempotent.
-///
-/// The node's editor makes the changes. With a node of release 0.11.0 or older, IAM's single calls do.
 struct Grantee {
     /// The raw values are spelled as in the names of IAM's operations.
     enum Kind: String { case role = "Role", user = "User", group = "Group" }
@@ -86,92 +84,39 @@ struct Grantee {
 
     /// - Returns: Whether anything changed.
     func add(_ grant: SecretGrant) async throws -> Bool {
-        let changed = try await editOnNode { json in
+        try await editOnNode { json in
             json.member("Right", grant.access.rawValue)
             json.member("Pattern", grant.pattern.text)
             json.member("OverwriteEdited", true)
         }
-        if let changed { return changed }
-        return try await addThroughIAM(grant)
     }
 
     /// - Returns: Whether there was such a grant.
     func remove(_ grant: SecretGrant) async throws -> Bool {
-        if let changed = try await editOnNode({ $0.member("RemovePolicyName", grant.policyName) }) { return changed }
-        return try await removeThroughIAM(grant)
+        try await editOnNode { $0.member("RemovePolicyName", grant.policyName) }
     }
 
-    /// - Returns: Whether anything changed; nil if the node lacks the operation.
-    private func editOnNode(_ write: (inout JSONWriter) -> Void) async throws -> Bool? {
-        let answer = try await client.call("EditPolicyGrant", of: "Conclave", isIdempotent: true) { json in
+    /// - Returns: Whether anything changed.
+    private func editOnNode(_ write: (inout JSONWriter) -> Void) async throws -> Bool {
+        try await client.callAccessAPI("EditPolicyGrant") { json in
             switch kind {
             case .role: json.member("RoleName", name)
             case .user: json.member("UserName", name)
             case .group: json.member("GroupName", name)
             }
             write(&json)
-        }
-        return answer.code == "UnknownOperationException" ? nil : try answer.successBody().isTrue("Changed")
-    }
-
-    /// Adds the grant as an inline policy, or as a managed policy if that does not fit: a user's inline policies have
-    /// room for only two or three grants.
-    private func addThroughIAM(_ grant: SecretGrant) async throws -> Bool {
-        if grant.matches(document: try await inlinePolicy(grant.policyName)) { return false }
-        let isAttached = try await attachedPolicyARNs().contains(grant.managedARN)
-        let policyParameters = ["PolicyName": grant.policyName, "PolicyDocument": grant.storedDocument]
-        if !isAttached,
-            try await callForGrantee("Put\(kind.rawValue)Policy", policyParameters, ignoring: "LimitExceeded") != nil
-        {
-            return true
-        }
-        let isNew =
-            isAttached ? false : try await iam("CreatePolicy", policyParameters, ignoring: "EntityAlreadyExists") != nil
-        guard grant.matches(document: try await managedPolicy(grant.managedARN)) else {
-            throw CommandFailure(
-                "somebody has changed the policy \(grant.managedARN); detach and delete it, and run the command again")
-        }
-        if isAttached { return false }
-        if try await callForGrantee(
-            "Attach\(kind.rawValue)Policy", ["PolicyArn": grant.managedARN], ignoring: "LimitExceeded") != nil
-        {
-            return true
-        }
-        if isNew { await deleteIfUnused(grant) }
-        throw CommandFailure(
-            "\(displayName) has no room for another policy; revoke some grants, and grant a pattern that covers them")
-    }
-
-    private func removeThroughIAM(_ grant: SecretGrant) async throws -> Bool {
-        let isAttached = try await attachedPolicyARNs().contains(grant.managedARN)
-        let wasInline =
-            try await callForGrantee(
-                "Delete\(kind.rawValue)Policy", ["PolicyName": grant.policyName], ignoring: "NoSuchEntity") != nil
-        guard isAttached else { return wasInline }
-        try await callForGrantee(
-            "Detach\(kind.rawValue)Policy", ["PolicyArn": grant.managedARN], ignoring: "NoSuchEntity")
-        await deleteIfUnused(grant)
-        return true
-    }
-
-    /// Deletes the grant's managed policy. IAM refuses this while the policy is attached to another identity. A
-    /// leftover unattached policy allows nothing, so errors are ignored.
-    private func deleteIfUnused(_ grant: SecretGrant) async {
-        _ = try? await client.iam("DeletePolicy", ["PolicyArn": grant.managedARN])
+        }.isTrue("Changed")
     }
 
     // MARK: Calls
 
     /// Calls IAM with the grantee's name added as `RoleName`, `UserName` or `GroupName`.
-    @discardableResult
     private func callForGrantee(_ action: String, _ form: [String: String] = [:], ignoring ignoredCode: String = "")
         async throws -> XMLAnswer?
     {
         try await iam(action, form.merging(["\(kind.rawValue)Name": name]) { own, _ in own }, ignoring: ignoredCode)
     }
 
-    /// Each write here is safe to repeat, since it either sets a state or ignores the error that it is already set.
-    ///
     /// - Returns: Nil if the call fails with the error code `ignoredCode`.
     private func iam(_ action: String, _ form: [String: String], ignoring ignoredCode: String) async throws
         -> XMLAnswer?
@@ -181,8 +126,4 @@ struct Grantee {
             return nil
         }
     }
-}
-
-extension SecretGrant {
-    fileprivate var managedARN: String { "arn:\(partition):iam::\(account):policy/\(policyName)" }
 }

@@ -55,13 +55,11 @@ enum ListAccessGrants: Operation {
             let remaining = rows.map { (key: $0.sortKey, row: $0) }.filter { cursor.lexicographicallyPrecedes($0.key) }
                 .sorted { $0.key.lexicographicallyPrecedes($1.key) }
             var check = try GrantWarnings(call, store)
-            // A node of release 0.10.0 ignores ReplacesGrantId, and would keep both grants.
-            let showsIDs = try store.level() >= .v0_11
             let page = remaining.prefix(pageSize).map { entry in
                 var row = entry.row
                 row.hasOtherIssuer = row.jobs == nil && row.issuer != nil && issuer != nil && row.issuer != issuer
                 if let grant = row.grant {
-                    if showsIDs { row.grantID = grant.id }
+                    row.grantID = grant.id
                     (row.warnings, row.bypassingRoles) = check?.review(grant) ?? ([], [])
                 } else if row.right == "sign-in", !row.hasOtherIssuer {
                     row.warnings = check?.warning(aboutSignInOf: row.kind, named: row.name).map { [$0] } ?? []
@@ -103,9 +101,9 @@ enum ListAccessGrants: Operation {
         let sources = try call.services.identities.account(call.account).map {
             try GranteeAccess(identities: $0.identities, store: store, call: call).sources(kind: kind, name: name)
         }
-        let recordsRevocations = try AccountIdentities.isSupported(.v0_12, in: store)
         return ClosureOutput { json in
-            json.member("RecordsRevocations", recordsRevocations)
+            // A client of release 0.13.0 warns unless this is true.
+            json.member("RecordsRevocations", true)
             json.array("GranteeAccess", OtherRights.shortened(sources ?? [])) { $0.string($1) }
             json.array("PersonalLogins", logins) { json, login in
                 json.object { json in
@@ -157,7 +155,7 @@ enum ListAccessGrants: Operation {
 extension GrantOutput {
     /// Orders people before roles, users and groups.
     fileprivate var sortKey: [UInt8] {
-        // A repository sorts as its role, which is unique, and which is how nodes of release 0.10.0 page through it.
+        // A repository sorts as its role, which is unique.
         let (kind, name, issuer) = jobs == nil ? (kind, name, issuer) : ("role", role ?? "", nil)
         let rank = ["team", "person", "domain", "role", "user", "group"].firstIndex(of: kind) ?? 0
         return Array(

@@ -15,9 +15,7 @@ struct OtherAccess {
     private(set) var sources: [String]?
     /// Nil if the node did not tell.
     private(set) var personalLogins: [CoveredLogin]?
-    /// False while an upgrade keeps the cluster from recording revocations, and for a node that is too old to tell.
-    private(set) var recordsRevocations = false
-    private var failure = "upgrade the node to release 0.13.0"
+    private var failure = ""
     private let granteeLabel: String
 
     /// - Parameter pattern: The pattern of the revoked grant; nil if nothing was revoked, or its right takes none.
@@ -29,9 +27,7 @@ struct OtherAccess {
                 json.member("GranteeName", name)
                 json.member("Pattern", ifPresent: pattern?.text)
             }
-            sources = answer.texts(ifPresent: "GranteeAccess")
-            recordsRevocations = answer.isTrue("RecordsRevocations")
-            guard answer["PersonalLogins"] != nil else { return }
+            sources = answer.list("GranteeAccess").compactMap(\.text)
             personalLogins = answer.list("PersonalLogins").map {
                 CoveredLogin(name: $0["Name"]?.text ?? "", sessionsMayRemain: $0["SessionsMayRemain"]?.text)
             }

@@ -46,8 +46,7 @@ extension AccessCommands.Grant {
         await role.client.warnIfNothingMatches(grant.pattern)
     }
 
-    /// Only a node knows whether the issuer is allowed. The list cannot tell if the caller may not read it, or if the
-    /// node is older than release 0.11.0.
+    /// Only a node knows whether the issuer is allowed. The list cannot tell if the caller may not read it.
     private func warnings(about trust: RepositoryTrust, _ client: APIClient) async -> [String] {
         let rows = try? await client.listAll("Grants", of: ListAccessGrants.name)
         guard let row = rows?.first(where: { RepositoryTrust(row: $0) == trust }) else {

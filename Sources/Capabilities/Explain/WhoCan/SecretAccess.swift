@@ -58,8 +58,7 @@ struct SecretAccess: Codable, Sendable, PagedAnswer {
         var assumedBy: [TrustedPrincipal]?
         /// Whether `assumedBy` may be incomplete.
         var assumedByIsTruncated: Bool?
-        /// `team` or `person` for people with a grant. Their `type` is `session`, since clients of release 0.9.0 fail
-        /// on a type that they do not know.
+        /// `team` or `person` for people with a grant. Their `type` is `session`.
         var grantee: String?
     }
 

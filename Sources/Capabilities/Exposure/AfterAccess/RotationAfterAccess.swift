@@ -193,7 +193,7 @@ struct RotationAfterAccess: LeaderTask {
                 progress.remarks.insert(remark)
             }
             if let name = try state.store.exposure.nameIfDeleted(arn) { progress.deletedSecrets.insert(name) }
-            if try state.store.level() >= .v0_11, progress.replacedCount < Self.unrotatedPerRequestMax {
+            if progress.replacedCount < Self.unrotatedPerRequestMax {
                 try await recordReplaced(arn, accessed, after: request, with: state)
                 progress.replacedCount += 1
             }

@@ -126,7 +126,6 @@ extension UnrotatedValueCommand: StateCommand {
         return .done
     }
 
-    var level: FeatureLevel { if case .put(let value) = self, value.replacedAt != nil { .v0_11 } else { .v0_10 } }
     func effects(in schema: Schema) -> CommandEffects { .none }
     var lowDiskExemption: Revocation? { nil }
     var requiresConfirmedTime: Bool { true }

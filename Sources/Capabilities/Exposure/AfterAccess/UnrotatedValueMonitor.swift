@@ -31,7 +31,7 @@ struct UnrotatedValueMonitor: Sendable {
             let state = isUnchanged ? .partlyChanged : try store.exposure.exposedValue(row.arn, row.accessed)?.state
             guard let state else {
                 row.replacedAt = store.steadyClock.latestTime(now)
-                return try store.level() >= .v0_11 ? .put(row) : .remove(arn: row.arn)
+                return .put(row)
             }
             guard row.isPartial != (state == .partlyChanged) else {
                 comparedIndexes[key] = index

@@ -199,10 +199,7 @@ struct DescribePerson: AdminQuery {
             guard let identities = try services.identities.account(id)?.identities else { continue }
             access.addGrants(of: identities, in: id, otherNames: found?.otherNames ?? [])
         }
-        if try !AccountIdentities.isSupported(.v0_13, in: store) { access.declaredNames = nil }
-        if access.grants.contains(where: { $0.managedBy != nil }) {
-            access.recordsRevocations = try AccountIdentities.isSupported(.v0_12, in: store)
-        }
+        if access.grants.contains(where: { $0.managedBy != nil }) { access.recordsRevocations = true }
         return access
     }
 

@@ -65,7 +65,7 @@ struct ListExposedValues: AdminQuery {
         /// The names of the secrets that the person knew, and that are gone. Their values may still work elsewhere.
         var deletedSecrets: [String]?
         var accessKeys: [Key] = []
-        /// The grants that the person gave or changed. Nil from a node of release 0.10.0.
+        /// The grants that the person gave or changed.
         var givenGrants: [PersonAccess.Grant]?
         /// How far back the audit trail reaches. Only on the first page, and nil if it has no records.
         var trailStart: String?
@@ -127,8 +127,7 @@ struct ListExposedValues: AdminQuery {
         let services = try node.services()
         var page = try await runBlocking { [accessedValues, createdKeys, givenGrants] in
             var page = Self.page(of: accessedValues, for: viewer, services)
-            let endsLogins = try services.state.store.level() >= .v0_13
-            for index in page.values.indices where endsLogins && page.values[index].isPersonalLogin == true {
+            for index in page.values.indices where page.values[index].isPersonalLogin == true {
                 page.values[index].rotatesByItself = true
             }
             page.accessKeys = try Self.keys(createdKeys, services)

@@ -65,9 +65,7 @@ package struct OffboardCommand: AsyncParsableCommand {
         FileHandles.print(
             options.format == .json ? JSONText.line(report) : LineWrapping.wrap(report.text(isRotating: rotate)))
         for file in Set(report.access.grants.flatMap { $0.managedBy ?? [] }).sorted() {
-            let isRecorded = report.access.recordsRevocations == true
-            FileHandles.printToStandardError(
-                "Warning: \(GrantRevocation.warning(aboutFile: file.asOneLine, isRecorded: isRecorded))")
+            FileHandles.printToStandardError("Warning: \(GrantRevocation.warning(aboutFile: file.asOneLine))")
         }
         if let warning = report.access.warning { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
         for warning in report.exposure?.warnings ?? [] { FileHandles.printToStandardError("Warning: \(warning)") }

@@ -56,11 +56,9 @@ struct RemovePersonalGrantsRequest: AdminRequest {
             try await AccountManager(services).changeIdentities(account) { identities in
                 let old = identities
                 isDone = identities.removeGrants(max: batchSize) { $0.grantee.isSame(as: grantee) }.count < batchSize
-                let (store, now) = (services.state.store, services.now().millisecondsSince1970 / 1_000)
-                try identities.trackRevocations(since: old, by: "an operator", at: now, in: store)
-                if isDone, try AccountIdentities.isSupported(.v0_13, in: store) {
-                    identities.recordOffboarding(of: grantee, by: "an operator", at: now)
-                }
+                let now = services.now().millisecondsSince1970 / 1_000
+                identities.trackRevocations(since: old, by: "an operator", at: now)
+                if isDone { identities.recordOffboarding(of: grantee, by: "an operator", at: now) }
             }
         }
     }

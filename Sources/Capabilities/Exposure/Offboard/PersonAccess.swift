@@ -47,9 +47,9 @@ struct PersonAccess: Codable, Sendable {
     /// The grants that name the person as an approver; nil if there are none. They remain, since changing one would
     /// end the approvals of other people.
     var approverOf: [Grant]?
-    /// Nil if there are none, or if the cluster cannot record an offboarding yet.
+    /// Nil if there are none.
     var declaredNames: [DeclaredName]?
-    /// False while an upgrade keeps the cluster from recording revocations; nil if no file has any of the grants.
+    /// True if a file has any of the grants. A client of release 0.13.0 warns without it.
     var recordsRevocations: Bool?
     let otherRegions: [String]
     /// What the person could have used while the audit trail has a gap; nil if it has none.

@@ -65,11 +65,8 @@ extension QueryTransport {
         var values: [String: ListExposedValues.Value] = [:]
         var givenGrants: Set<PersonAccess.Grant> = []
         repeat {
-            var page = try await send(query)
+            let page = try await send(query)
             givenGrants.formUnion(page.givenGrants ?? [])
-            if page.givenGrants == nil {
-                page.warnings.append("The node's release does not list the grants that the person gave; upgrade it.")
-            }
             for var value in page.values {
                 if let earlier = values[value.arn] {
                     value.state = min(value.state, earlier.state)

@@ -18,14 +18,13 @@ package struct CoveredLogin: Encodable, Sendable {
         self.sessionsMayRemain = sessionsMayRemain
     }
 
-    /// Returns the logins whose sessions may remain first. Below feature level 12, a revocation rotates none.
+    /// Returns the logins whose sessions may remain first.
     ///
     /// Logins that the caller may not describe are not even counted, since the caller chooses the pattern.
     package static func all(matching pattern: SecretPattern, _ call: Call) throws(APIError) -> Reply<[Self]> {
         let list = call.services.state.component(PersonalLoginGuard.self).list
         return try call.readOffloaded { store -> [(arn: String, login: Self)] in
-            guard try store.level() >= .v0_13 else { return [] }
-            return try list.logins(in: call.account).filter { pattern.matches($0.name) }.map {
+            try list.logins(in: call.account).filter { pattern.matches($0.name) }.map {
                 let reason = try store.exposure.rotationRemark(on: $0.arn)?.sessionsMayRemain
                 return ($0.arn, Self(name: $0.name, sessionsMayRemain: reason))
             }

@@ -79,7 +79,6 @@ extension PutLoginHolders: StateCommand {
         return .done
     }
 
-    var level: FeatureLevel { .v0_13 }
     func effects(in schema: Schema) -> CommandEffects { .none }
     var lowDiskExemption: Revocation? { nil }
     var requiresConfirmedTime: Bool { true }

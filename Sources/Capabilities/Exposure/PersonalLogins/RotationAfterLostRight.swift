@@ -35,7 +35,6 @@ struct RotationAfterLostRight: LeaderTask {
         await PeriodicTask("rotate personal logins after a lost right", state, node.logger).run(every: .zero) {
             let start = try await pace.wait(state)
             defer { pace.finish(workSince: start) }
-            guard try state.store.level() >= .v0_13 else { return }
             let changeCount = try await runBlocking { try list.changeCount() }
             let isOld = listed.map { state.now >= $0.at.adding(milliseconds: passMilliseconds) } ?? true
             if isOld || listed?.changeCount != changeCount {

@@ -35,19 +35,9 @@ extension Call {
             let output = try mappingIAMErrors { () throws(IdentityFailure) in
                 let output = try change(&identities)
                 try identities.checkGrowth(since: account.identities)
-                if let name = identities.additionalAWSPolicy(addedSince: account.identities),
-                    let reason = unavailableReason(forAdditionalAWSPolicy: name)
-                {
-                    throw IdentityFailure(.invalidInput, reason)
-                }
                 return output
             }
-            if isByHand {
-                try store.runQuery {
-                    try identities.trackRevocations(
-                        since: account.identities, by: principal.arn, at: epochSeconds, in: $0)
-                }
-            }
+            if isByHand { identities.trackRevocations(since: account.identities, by: principal.arn, at: epochSeconds) }
             let command = account.changeCommand(to: identities)
             guard !command.rows.isEmpty else { return .now(output) }
             guard command.rows.allSatisfy(\.fitsInLogEntry) else {

@@ -37,32 +37,18 @@ enum CreateOpenIDConnectProvider: IAMChange {
     }
 
     static func targetResource(of request: Request, _ call: Call) -> Resource {
-        let name = Issuer(url: request.url).map { keepsPortAndSlash(call) ? $0.nameAsWritten : $0.name } ?? request.url
+        let name = Issuer(url: request.url)?.nameAsWritten ?? request.url
         return OpenIDProviderTarget.resource(call.iamARN("oidc-provider/\(name)"), call)
     }
 
     static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> Output
     {
-        var url = request.url
-        if !keepsPortAndSlash(call), let issuer = Issuer(url: url) {
-            guard !issuer.hasPort else {
-                throw IdentityFailure(
-                    .validationError, "A provider's URL can have a port once the upgrade to release 0.9.0 is complete.")
-            }
-            if issuer.hasTrailingSlash { url.removeLast() }
-        }
-        return Output(
+        Output(
             provider: try iam.createOpenIDProvider(
-                url, clientIDs: request.clientIDs, thumbprints: request.thumbprints, tags: request.tags,
+                request.url, clientIDs: request.clientIDs, thumbprints: request.thumbprints, tags: request.tags,
                 at: call.epochSeconds
             ))
-    }
-
-    /// Whether a provider's URL keeps its port and trailing slash, which requires level `v0_9`. Nodes older than
-    /// release 0.9 refuse a port and drop a trailing slash, and all nodes must give a provider the same ARN.
-    private static func keepsPortAndSlash(_ call: Call) -> Bool {
-        ((try? call.services.state.store.level()) ?? .v0_1) >= .v0_9
     }
 }
 

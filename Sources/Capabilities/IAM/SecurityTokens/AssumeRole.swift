@@ -70,17 +70,15 @@ enum AssumeRole: Operation {
             var seconds = try role.duration(session, call)
             if let expiry = try grantExpiry(for: input.session, in: role, of: requester, call) {
                 seconds = min(seconds, Int(expiry - call.epochSeconds))
-                session.accessRequestID = try adminRequestID(of: requester, call)
+                session.accessRequestID = adminRequestID(of: requester, call)
             }
-            try session.checkPolicies(in: identities, call)
+            try session.checkPolicies(in: identities)
             return Output(session: try session.issue(role.sessionSource, for: seconds, in: identities.account, call))
         }
     }
 
     /// Returns the approved request that sets the ``grantExpiry(for:in:of:_:)``, if one does.
-    private static func adminRequestID(of requester: RoleRequester, _ call: Call) throws(APIError) -> String? {
-        // Nodes of release 0.10.0 cannot decode a token that names a request.
-        guard try call.store.runQuery({ try $0.level() }) >= .v0_11 else { return nil }
+    private static func adminRequestID(of requester: RoleRequester, _ call: Call) -> String? {
         let hasSecondFactor = call.principal.session?.signIn?.hasSecondFactor == true
         return requester.permissions.grants?.longestAdminGrant(hasSecondFactor: hasSecondFactor)?.requestID
     }

@@ -90,7 +90,7 @@ enum AssumeRoleWithWebIdentity: Operation {
             if let trust = role.repositoryTrust(in: identities) { request.claims = trust.normalize(identity.claims) }
             let session = try role.authorize(request, of: requester, call)
             let seconds = try role.duration(session, call)
-            try session.checkPolicies(in: identities, call)
+            try session.checkPolicies(in: identities)
             let newSession = try session.issue(role.sessionSource, for: seconds, in: identities.account, call)
             // The caller is now authenticated, so the call counts against the role's quota, like every call by the
             // role's sessions.

@@ -50,7 +50,7 @@ package enum GetFederationToken: Operation {
                 }
             }
             guard let identities else { throw .unrecognizedClient }
-            try input.session.checkPolicies(in: identities, call)
+            try input.session.checkPolicies(in: identities)
             let session = try input.session.issue(
                 .federatedUser(of: caller.user), for: caller.duration(input.session.durationSeconds),
                 in: identities.account,

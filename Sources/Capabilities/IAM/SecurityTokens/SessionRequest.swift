@@ -92,7 +92,7 @@ struct SessionRequest: Sendable {
     /// Rejects session policies that are malformed, missing or cannot be enforced.
     ///
     /// - Parameter identities: The identities of the account that the session belongs to.
-    func checkPolicies(in identities: AccountIdentities, _ call: Call) throws(APIError) {
+    func checkPolicies(in identities: AccountIdentities) throws(APIError) {
         if let policy {
             do throws(PolicyError) { _ = try Policy(policy, for: .session) } catch {
                 throw APIError(.identity(.malformedPolicyDocument), error.message)
@@ -100,11 +100,6 @@ struct SessionRequest: Sendable {
         }
         for arn in managedPolicyARNs where identities.policy(ofARN: arn) == nil {
             throw APIError(.identity(.malformedPolicyDocument), "Policy \(arn) does not exist or is not attachable.")
-        }
-        for name in managedPolicyARNs.compactMap(identities.additionalAWSPolicy(ofARN:)) {
-            if let reason = call.unavailableReason(forAdditionalAWSPolicy: name) {
-                throw APIError(.identity(.malformedPolicyDocument), reason)
-            }
         }
     }
 
@@ -121,12 +116,7 @@ struct SessionRequest: Sendable {
         session.sourceIdentity = sourceIdentity
         session.webIdentity = webIdentity
         session.isChained = call.principal.session != nil
-        // Nodes older than release 0.11 cannot decode the job.
-        if let job = claims.flatMap(CIJob.init) ?? call.principal.session?.job,
-            try call.store.runQuery({ try $0.level() }) >= .v0_11
-        {
-            session.job = job
-        }
+        session.job = claims.flatMap(CIJob.init) ?? call.principal.session?.job
         return try NewSession(
             session, in: account, accessRequestID: accessRequestID, minimumTokenSize: minimumTokenSize, call)
     }
@@ -144,7 +134,8 @@ package struct NewSession: Sendable {
         let id = AccessKeyID.make(
             prefix: .temporary, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
         var session = session
-        session.longTermKey = try call.originKeyForNewSessions
+        // Ties the session to the caller's key, so that chaining sessions cannot extend the life of a leaked key.
+        session.longTermKey = call.principal.longTermKey
         session.runnerClaim = session.runnerClaim ?? call.principal.session?.runnerClaim
         if let callerSession = call.principal.session, let signIn = callerSession.signIn {
             session.signIn = signIn
@@ -155,12 +146,10 @@ package struct NewSession: Sendable {
                 session.expiresAt, callerSession.isChained ? callerSession.expiresAt : signIn.expiresAt)
         }
         guard let tokens = try? call.services.sessionKeys.tokens() else { throw .internalFailure }
-        // Nodes older than release 0.11 cannot open a padded token.
-        let isPadded = minimumTokenSize > 0 && (try? call.services.state.store.level() >= .v0_11) == true
         func issue() throws(OversizedSessionToken) -> TemporaryCredentials {
             do throws(OversizedSessionToken) {
                 return try tokens.issue(
-                    session, in: account, accessKeyID: id, paddedTo: isPadded ? minimumTokenSize : 0)
+                    session, in: account, accessKeyID: id, paddedTo: minimumTokenSize)
             } catch {
                 // The job takes no room from policies and tags. This call's record still links it to the new key.
                 guard session.job.take() != nil else { throw error }
@@ -195,18 +184,5 @@ package struct NewSession: Sendable {
             "PackedPolicySize",
             (100 * credentials.unpaddedTokenSize + SessionTokens.characterCountMax - 1)
                 / SessionTokens.characterCountMax)
-    }
-}
-
-extension Call {
-    /// The long-term key that the caller's new sessions are tied to, so that chaining sessions cannot extend the life
-    /// of a leaked key.
-    fileprivate var originKeyForNewSessions: Session.LongTermKey? {
-        get throws(APIError) {
-            // Nodes older than release 0.5 cannot decode this field.
-            do { return try services.state.store.level() >= .v0_5 ? principal.longTermKey : nil } catch {
-                throw .internalFailure
-            }
-        }
     }
 }

@@ -73,14 +73,6 @@ extension ProviderCommand: StateCommand {
         }
     }
 
-    var level: FeatureLevel {
-        switch self {
-        case .allow(_, let rule, _): rule.managedBy == nil ? .v0_9 : .v0_11
-        case .setManagedBy: .v0_11
-        case .remove, .storeDocuments, .recordAttempt: .v0_9
-        }
-    }
-
     func effects(in schema: Schema) -> CommandEffects {
         CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)
     }

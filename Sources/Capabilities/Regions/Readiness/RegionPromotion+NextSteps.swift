@@ -54,7 +54,7 @@ extension RegionPromotion {
                     + "receivers and backups."
             ]
         }
-        report.fillIn(dataDirectory: node.directory.path, endpoint: nil)
+        report.fillIn(dataDirectory: node.directory.path)
         let gaps = report.items.filter {
             $0.region == node.store.scope.region && Self.localGaps.map(\.rawValue).contains($0.code)
         }

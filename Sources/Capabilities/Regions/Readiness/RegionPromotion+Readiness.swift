@@ -18,7 +18,7 @@ extension RegionPromotion {
             guard try store.standby.records(.incoming).contains(where: { $0.region == region }) else { return }
             let reports = try await CheckStandby(region: region, refresh: true).answer(for: .operator, on: node).reports
             readiness = reports.first { $0.primary == region }
-            readiness?.fillIn(dataDirectory: node.directory.path, endpoint: nil)
+            readiness?.fillIn(dataDirectory: node.directory.path)
             warnings = try await runBlocking { try store.standbyKeys.policyWarnings(for: region) }
             guard !isEmpty, endsSwitchOver != true, isFollowed != true, differences?.isEmpty != false,
                 let record = try store.replicas.region(region),

@@ -52,11 +52,6 @@ struct EndSessionsByNameRequest: AdminRequest {
         if try store.signIn.settings() != nil { try await node.proposeAndPropagate(.endPerson(name)) }
         let people = signedInPeople.filter { $0.hasName(name) }
         let subjects = Set(people.map(\.subject))
-        // Until the cluster upgrade is finished, `apply` matches only verified names, so the sessions are also
-        // ended by each person's `sub` claim.
-        if try store.level() < .v0_10 {
-            for subject in subjects { try await node.proposeAndPropagate(.endPerson(subject)) }
-        }
         var response = try EndSessionsResponse(
             endedSessions: signedInPeople.count { subjects.contains($0.subject) }, on: node)
         response.people = Set(people.map(\.name)).sorted()

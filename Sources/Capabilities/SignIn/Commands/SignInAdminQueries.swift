@@ -13,9 +13,8 @@ package struct DescribeSignIn: AdminQuery {
         package let hasClientSecret: Bool
         package let redirectUrl: String?
         package let region: String
-        /// The API addresses of all nodes; nil from a node of release 0.9.0.
-        package let endpoints: [String]?
-        /// Nil from a node before release 0.12.0.
+        /// The API addresses of all nodes.
+        package let endpoints: [String]
         let caFingerprint: String?
 
         init(_ store: StateStore) throws {
@@ -92,8 +91,7 @@ package struct SignInSessionSummary: Codable, Sendable {
     /// The provider's identifier for the person: the `sub` claim.
     package let subject: String
     let email: String?
-    /// Nil from a node before release 0.12.0.
-    package let teams: [String]?
+    package let teams: [String]
     /// The role's ARN.
     let role: String
     let client: String

@@ -42,12 +42,7 @@ extension SignInCommands {
                     "sign-in is not enabled in \(answer.region); an operator runs 'conclave sign-in enable' on a node")
             }
             let endpoint = try RawSetting(text: settings.publicUrl, origin: "the public URL").parse(APIEndpoint.parse)
-            if answer.endpoints == nil {
-                FileHandles.printToStandardError(
-                    "Warning: release 0.9.0 does not list its nodes, so the profile has no failover; print it again after the upgrade."
-                )
-            }
-            let nodes = (answer.endpoints ?? []).compactMap { try? APIEndpoint.parse($0) }
+            let nodes = answer.endpoints.compactMap { try? APIEndpoint.parse($0) }
             let nodesLine = SharedConfig.nodeList(nodes, beside: endpoint).map { "\n\(SharedConfig.nodesKey) = \($0)" }
             let commonSettings = """
                 region = \(answer.region)

@@ -95,17 +95,12 @@ extension Session {
 }
 
 extension Call {
-    /// Returns the caller's session if it is a valid console session. Fails until the cluster's level lets every node
-    /// revoke it.
+    /// Returns the caller's session if it is a valid console session.
     fileprivate func consoleSession() throws(APIError) -> Session {
         guard let session = principal.session, session.isConsoleSession else {
             throw APIError(.accessDenied, "Only credentials of GetConsoleSession can call \(endpoint.operation.name).")
         }
         _ = try services.authorizer.permissions(of: self)
-        guard let level = try? services.state.store.level() else { throw .internalFailure }
-        guard level >= .v0_9 else {
-            throw APIError(.invalidRequest, "This needs release 0.9.0 on all nodes. Finish the upgrade.")
-        }
         return session
     }
 }

@@ -90,8 +90,6 @@ extension SignInCommand: StateCommand {
         }
     }
 
-    var level: FeatureLevel { .v0_9 }
-
     func effects(in schema: Schema) -> CommandEffects {
         switch self {
         // These commit before the response, even `redeemCode`: no node may authorize the new credentials against a

@@ -75,16 +75,11 @@ package struct StandbyReport: Codable, Sendable {
         return text
     }
 
-    /// Replaces the placeholders in the advice for this region, so that its commands can be pasted.
-    package mutating func fillIn(dataDirectory: String?, endpoint: String?) {
+    /// Replaces the `DIRECTORY` placeholder in the advice for this region, so that its commands can be pasted.
+    package mutating func fillIn(dataDirectory: String) {
         func filled(_ item: Item) -> Item {
             var item = item
-            if let dataDirectory {
-                item.advice = DataDirectory(path: dataDirectory).fillingIn(item.advice)
-            }
-            if let endpoint {
-                item.advice = AWSCommand.fillingPlaceholder(item.advice, endpoint: endpoint)
-            }
+            item.advice = DataDirectory(path: dataDirectory).fillingIn(item.advice)
             return item
         }
         items = items.map(filled)
@@ -110,7 +105,7 @@ extension StandbyReport.Item {
         var item = self
         item.advice =
             "In \(region): "
-            + AWSCommand.selecting(.otherRegion, in: AWSCommand.fillingPlaceholder(advice, endpoint: "ITS_ENDPOINT"))
+            + AWSCommand.selecting(.otherRegion, in: advice)
             .replacing("--data-dir DIRECTORY", with: "--data-dir ITS_DIRECTORY")
         return item
     }

@@ -100,7 +100,7 @@ extension APIClient {
     /// Sends an admin query, and returns the JSON of its answer.
     ///
     /// - Parameter allowsStaleRead: Whether to fall back to a stale read if no node has a quorum.
-    package func query(_ operation: String, _ json: [UInt8], allowsStaleRead: Bool, release: String = "0.9.0")
+    package func query(_ operation: String, _ json: [UInt8], allowsStaleRead: Bool)
         async throws(ClientFailure)
         -> SecretBytes
     {
@@ -114,17 +114,17 @@ extension APIClient {
         }
         var response = try await send([])
         if response.status == 503, allowsStaleRead { response = try await send(Self.staleReadHeaders) }
-        if response.status != 200 { _ = try successBody(of: SecretsAnswer(response), to: operation, release: release) }
+        if response.status != 200 { _ = try successBody(of: SecretsAnswer(response), to: operation) }
         return response.body
     }
 
-    /// Like ``SecretsAnswer/successBody()``, but explains an operation that the node lacks, since it came with `release`.
-    package func successBody(of answer: SecretsAnswer, to operation: String, release: String = "0.9.0")
+    /// Like ``SecretsAnswer/successBody()``, but explains an operation that the node lacks.
+    package func successBody(of answer: SecretsAnswer, to operation: String)
         throws(ClientFailure) -> JSONValue
     {
         guard answer.code == "UnknownOperationException" else { return try answer.successBody() }
         throw ClientFailure(
-            "\(currentEndpoint(for: "conclave").url) does not offer \(operation); upgrade its node to release \(release), or use --data-dir on the node"
+            "\(currentEndpoint(for: "conclave").url) does not offer \(operation); check that it is a Conclave node of this program's release"
         )
     }
 

@@ -12,8 +12,8 @@ package struct SignInClient: Sendable {
     /// The result of a sign-in.
     package struct Grant: Sendable {
         package let token: LoginToken
-        /// The cluster's nodes; empty if clients must use only the public URL, and nil from release 0.9.0.
-        package let nodes: [APIEndpoint]?
+        /// The cluster's nodes; empty if clients must use only the public URL.
+        package let nodes: [APIEndpoint]
     }
 
     private static let attemptsMax = 3
@@ -86,7 +86,7 @@ package struct SignInClient: Sendable {
         guard let token = LoginToken(answer: answer, clientID: clientID, key: key, at: now) else {
             throw noCredentialsError
         }
-        guard case .array(let nodes)? = answer["endpoints"] else { return Grant(token: token, nodes: nil) }
+        guard case .array(let nodes)? = answer["endpoints"] else { return Grant(token: token, nodes: []) }
         return Grant(token: token, nodes: nodes.compactMap { try? APIEndpoint.parse($0.text ?? "") })
     }
 

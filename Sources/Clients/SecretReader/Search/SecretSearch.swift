@@ -11,7 +11,7 @@ package struct SecretSearch: Sendable {
         package var secrets: [JSONValue] = []
         /// Entries of SearchParameters, for a prefix that starts with `ssm:`.
         package var parameters: [JSONValue] = []
-        /// Folder names, each ending in a slash. Clusters before release 0.9 return the folders' secrets instead.
+        /// Folder names, each ending in a slash.
         package var folders: [String] = []
         /// False if the search stopped at the page limit.
         package var isComplete = false
@@ -31,7 +31,7 @@ package struct SecretSearch: Sendable {
     package var includesDeleted: Bool
     /// Whether a name with a slash after ``prefix`` is reported as its folder.
     package var groupsByFolder = false
-    /// Whether secrets with a value have `ValueCreatedDate`. Nodes before release 0.12.0 ignore this.
+    /// Whether secrets with a value have `ValueCreatedDate`.
     package var includesValueDates = false
 
     package init(text: String = "", prefix: String = "", includesDeleted: Bool = false) {
@@ -60,39 +60,25 @@ package struct SecretSearch: Sendable {
             }
         }
     }
-
-    fileprivate func matches(_ secret: JSONValue) -> Bool {
-        guard let name = secret["Name"]?.text, name.hasPrefix(prefix) else { return false }
-        return text.isEmpty || name.lowercased().firstRange(of: text.lowercased()) != nil
-    }
 }
 
 extension APIClient {
-    /// Calls SearchSecrets and follows its pages. On nodes before release 0.9 it falls back to ListSecrets, which
-    /// requires permission for that action.
+    /// Calls SearchSecrets and follows its pages.
     ///
     /// - Throws: The service's refusal, with its original message.
     package func search(_ search: SecretSearch, pagesMax: Int = .max) async throws(ClientFailure)
         -> SecretSearch.Results
     {
-        do {
-            // Only SearchSecrets tells whether the caller can request access, so it is called for parameters too.
-            var results = try await fetchPages(
-                of: "SearchSecrets", "Conclave", search, pagesMax: pagesMax, search.writeSearchRequest)
-            let selection = NameSelection(search.prefix)
-            guard selection.isForParameters, !search.groupsByFolder else { return results }
-            let byPath = SecretSearch(text: search.text, prefix: selection.parameterPath)
-            let found = try await fetchPages(
-                of: "SearchParameters", "Conclave", byPath, pagesMax: pagesMax, byPath.writeSearchRequest)
-            (results.parameters, results.isComplete) = (found.parameters, found.isComplete)
-            return results
-        } catch {
-            guard error.code == "UnknownOperationException" else { throw error }
-            guard !NameSelection(search.prefix).isForParameters else {
-                throw ClientFailure("this cluster can search only secrets; for parameters, use 'conclave with aws ssm'")
-            }
-            return try await list(search, pagesMax: pagesMax)
-        }
+        // Only SearchSecrets tells whether the caller can request access, so it is called for parameters too.
+        var results = try await fetchPages(
+            of: "SearchSecrets", "Conclave", search, pagesMax: pagesMax, search.writeSearchRequest)
+        let selection = NameSelection(search.prefix)
+        guard selection.isForParameters, !search.groupsByFolder else { return results }
+        let byPath = SecretSearch(text: search.text, prefix: selection.parameterPath)
+        let found = try await fetchPages(
+            of: "SearchParameters", "Conclave", byPath, pagesMax: pagesMax, byPath.writeSearchRequest)
+        (results.parameters, results.isComplete) = (found.parameters, found.isComplete)
+        return results
     }
 
     /// Returns the secrets in a folder that a search leaves out because the caller may not describe them, as far as
@@ -105,21 +91,17 @@ extension APIClient {
         if try await lacksPermission("secretsmanager:ListSecrets", on: "*") { return [] }
         let found = Set(found)
         do throws(ClientFailure) {
-            return try await list(SecretSearch(prefix: folder)).secrets.filter {
-                !found.contains($0["Name"]?.text ?? "")
+            let search = SecretSearch(prefix: folder)
+            let listed = try await fetchPages(
+                of: "ListSecrets", "secretsmanager", search, pagesMax: .max, search.writeListRequest)
+            return listed.secrets.filter { secret in
+                let name = secret["Name"]?.text ?? ""
+                return name.hasPrefix(folder) && !found.contains(name)
             }
         } catch {
             guard error.code == "AccessDeniedException" else { throw error }
             return []
         }
-    }
-
-    private func list(_ search: SecretSearch, pagesMax: Int = .max) async throws(ClientFailure) -> SecretSearch.Results
-    {
-        var results = try await fetchPages(
-            of: "ListSecrets", "secretsmanager", search, pagesMax: pagesMax, search.writeListRequest)
-        results.secrets.removeAll { !search.matches($0) }
-        return results
     }
 
     private func fetchPages(

@@ -26,7 +26,7 @@ extension APIClient {
                 guard error.busy?.response.isThrottled == true else { throw error }
                 return
             }
-            // The call was refused, for example after a failover to a node of an earlier release.
+            // The call was refused.
             guard values.count == batch.count else { return }
             for case (let source, let value?) in zip(batch, values) { versions.add(value, for: source) }
         }

@@ -23,8 +23,7 @@ package struct SecretWatcher: Sendable {
     /// Why the last call failed.
     private var lastFailure: ClientFailure?
 
-    /// - Parameter pollInterval: Applies while the cluster is too old to push changes, refuses the call, or does not
-    ///   respond.
+    /// - Parameter pollInterval: Applies while the cluster refuses the call, or does not respond.
     package init(_ targets: WatchTargets, client: APIClient, pollInterval: Swift.Duration, logger: Logger?) {
         self.pollInterval = pollInterval
         self.logger = logger
@@ -59,19 +58,13 @@ package struct SecretWatcher: Sendable {
             retrySchedule = RetrySchedule(nextRunAt: .now)
             return page
         } catch {
-            if !Task.isCancelled, lastFailure == nil || lastFailure?.code != error.code { logFailure(error) }
+            if !Task.isCancelled, lastFailure == nil || lastFailure?.code != error.code {
+                logger?.warning("cannot watch for changes; polling meanwhile", metadata: ["reason": "\(error)"])
+            }
             lastFailure = error
             retrySchedule.recordFailure(at: .now, isOutage: error.isOutage, jitter: .random(in: 0...1))
             pollSchedule = RetrySchedule(nextRunAt: min(pollSchedule.nextRunAt, .now + pollInterval))
             return nil
-        }
-    }
-
-    private func logFailure(_ failure: ClientFailure) {
-        if failure.isUnknownOperation {
-            logger?.notice("the cluster pushes changes from release 0.9.0 on; polling until then")
-        } else {
-            logger?.warning("cannot watch for changes; polling meanwhile", metadata: ["reason": "\(failure)"])
         }
     }
 }

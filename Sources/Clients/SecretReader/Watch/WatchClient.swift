@@ -75,8 +75,3 @@ package struct WatchClient: Sendable {
 
     package func close() async { await client.close() }
 }
-
-extension ClientFailure {
-    /// Whether the cluster runs a release without the operation.
-    package var isUnknownOperation: Bool { code == "UnknownOperationException" }
-}

@@ -12,8 +12,6 @@ package enum AWSCommand {
     }
 
     private static let prefix = "conclave with aws "
-    /// Nodes of release 0.12.0 and older advise a plain `aws` with this option, and expect the client to fill it in.
-    private static let endpointOption = "--endpoint-url ENDPOINT"
 
     /// Formats a command that names its resource by ARN.
     ///
@@ -42,11 +40,5 @@ package enum AWSCommand {
     /// Sends the advice's commands to another region, unless they have a profile already.
     package static func selecting(_ profile: Profile, in advice: String) -> String {
         advice.replacing(prefix, with: "conclave with --profile \(profile.rawValue) aws ")
-    }
-
-    package static func hasEndpointPlaceholder(_ advice: String) -> Bool { advice.contains(endpointOption) }
-
-    package static func fillingPlaceholder(_ advice: String, endpoint: String) -> String {
-        advice.replacing(endpointOption, with: "--endpoint-url \(endpoint.asShellWord)")
     }
 }

@@ -43,13 +43,7 @@ package struct StatusCommand<Main: Program>: AsyncParsableCommand {
 
     private func fetchReport(_ transport: QueryTransport) async throws -> StatusReport {
         do {
-            var report = try await transport.send(GetStatus())
-            if report.findings.contains(where: { AWSCommand.hasEndpointPlaceholder($0.advice) }),
-                let endpoint = transport.endpoint()
-            {
-                report.fillIn(endpoint: endpoint)
-            }
-            return report
+            return try await transport.send(GetStatus())
         } catch {
             FileHandles.printError(error)
             throw ExitCode(3)

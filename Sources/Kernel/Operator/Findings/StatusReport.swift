@@ -64,12 +64,6 @@ package struct StatusReport: Codable, Sendable {
         for index in findings.indices { findings[index].advice = directory.fillingIn(findings[index].advice) }
     }
 
-    mutating func fillIn(endpoint: String) {
-        for index in findings.indices {
-            findings[index].advice = AWSCommand.fillingPlaceholder(findings[index].advice, endpoint: endpoint)
-        }
-    }
-
     func text(catalog: FindingCatalog) -> ColouredText {
         var text: ColouredText = ""
         if let answeringRegion, let failoverRegion {

@@ -73,16 +73,6 @@ package enum QueryTransport: Sendable {
     case adminSocket(AdminClient)
     case api(APIClient)
 
-    /// Returns the API's URL, for the commands that older nodes advise; nil if the node does not report it.
-    package func endpoint() -> String? {
-        switch self {
-        case .api(let client): return client.currentEndpoint(for: "conclave").url
-        case .adminSocket(let node):
-            guard let status = try? node.status().status else { return nil }
-            return status.nodes.first { $0.id == status.node }.map { "https://\($0.apiAddress)" }
-        }
-    }
-
     /// - Throws: ``NodeNotRunning`` or a retryable `ClientFailure` if no node responds; otherwise the node's refusal.
     package func send<Query: AdminQuery>(_ query: Query) async throws -> Query.Answer {
         switch self {

@@ -134,8 +134,8 @@ struct RotationSetup {
         }
     }
 
-    /// A JSON login asks nothing, works with older nodes and runners, and needs no right to read the administrator's
-    /// secret. So its plan only informs, and adds the members that must follow the password.
+    /// A JSON login asks nothing, and needs no right to read the administrator's secret. So its plan only informs,
+    /// and adds the members that must follow the password.
     private func registerForJSONLogin(_ engine: LoginEngine, administrator id: String?) async throws -> Function? {
         var administrator: String?
         if let id {

@@ -81,9 +81,6 @@ struct WatchLoop: Sendable {
     }
 
     private func addingHint(_ failure: ClientFailure, hasCursor: Bool) -> ClientFailure {
-        if failure.isUnknownOperation {
-            return ClientFailure("the cluster cannot push changes yet; upgrade all its nodes to release 0.9.0")
-        }
         guard let cursorFile, hasCursor, failure.code == "InvalidParameterException" else { return failure }
         return ClientFailure("\(failure) (if '\(cursorFile.path)' is damaged, remove it to watch from now on)")
     }

@@ -15,8 +15,7 @@ struct JSONWebKey {
 
     let id: String
     let verifyingKey: VerifyingKey
-    /// The members needed to verify signatures, as JSON in the standard's exact encoding; nodes of release 0.8.0 accept
-    /// no other.
+    /// The members needed to verify signatures, as JSON in the standard's exact encoding.
     let json: String
 
     /// - Parameter isOnlyKey: Whether the set has no other key, in which case `kid` is optional (OpenID Connect Core,

@@ -59,14 +59,9 @@ package struct GrantRevocation: IdentityRecord {
     }
 
     /// What to tell whoever revokes a grant that this file declares.
-    ///
-    /// - Parameter isRecorded: False while an upgrade keeps the cluster from recording revocations, or if its node is
-    ///   too old to tell.
-    package static func warning(aboutFile name: String, isRecorded: Bool) -> String {
+    package static func warning(aboutFile name: String) -> String {
         "the file '\(name)' still declares this access; remove it there, or applying the file fails. "
-            + (isRecorded
-                ? "'conclave apply' restores nothing that you revoke."
-                : "Until all nodes and regions run 0.12.0 or later, 'conclave apply' restores it instead.")
+            + "'conclave apply' restores nothing that you revoke."
     }
 
     fileprivate static func id(of grant: AccessGrant) -> String {
@@ -139,7 +134,7 @@ extension AccountIdentities {
         return Set(grants.flatMap { $0.managedBy ?? [] } + revocations.flatMap(\.managedBy)).sorted()
     }
 
-    /// Records a person's offboarding for the files that name them, if any do. It needs feature level 12.
+    /// Records a person's offboarding for the files that name them, if any do.
     package mutating func putOffboarding(
         of person: AccessGrant.Grantee, by caller: String, at now: Int64, filesMax: Int
     ) {

@@ -6,13 +6,6 @@ package struct RevocationTracker {
     package typealias RepositoryReader =
         (_ roleName: String, _ trustPolicy: String) -> (jobs: GrantedAccess.Jobs, repositoryID: String?)?
 
-    /// What a change has taken.
-    package struct Loss {
-        fileprivate let revocation: GrantRevocation
-        /// Whether a file's grant is gone. Only that is recorded before feature level 12.
-        package let isRemoval: Bool
-    }
-
     /// Keeps the revocations after an edit of one managed policy within the rows that a change may have.
     private static let holdersOfPolicyMax = 500
 
@@ -36,15 +29,15 @@ package struct RevocationTracker {
 
     // MARK: What is taken
 
-    /// Returns a loss for each grant of a file that gives less than before, and for each deleted provider in use.
-    package func losses(in new: AccountIdentities) -> [Loss] {
-        var losses: [Loss] = []
+    /// Returns a revocation for each grant of a file that gives less than before, and for each deleted provider in use.
+    package func losses(in new: AccountIdentities) -> [GrantRevocation] {
+        var losses: [GrantRevocation] = []
         for key in new.dirtyKeys where key.kind == .grant {
             guard let before = old.grants[key.sortKey]?.grant, let files = before.managedBy else { continue }
             // A timed grant has no file.
             let after = (new.grants[key.sortKey]?.grant).flatMap { $0.managedBy == nil ? nil : GrantedAccess($0) }
             guard after?.includes(GrantedAccess(before)) != true else { continue }
-            losses.append(Loss(revocation: GrantRevocation(of: before, managedBy: files), isRemoval: after == nil))
+            losses.append(GrantRevocation(of: before, managedBy: files))
         }
         for key in changedHolderKeys(in: new) {
             // A holder that is gone has been renamed, since IAM deletes none that has policies.
@@ -54,8 +47,7 @@ package struct RevocationTracker {
                 let isRemoval = !new.hasPolicy(named: mark.policyName, after)
                 guard isRemoval || given.map({ !gives($0, byPolicy: mark.policyName, on: after, in: new) }) == true
                 else { continue }
-                losses.append(
-                    Loss(revocation: GrantRevocation(of: mark, on: before, giving: given), isRemoval: isRemoval))
+                losses.append(GrantRevocation(of: mark, on: before, giving: given))
             }
         }
         for issuer in changedIssuers(in: new) where admitsJobs(of: issuer, in: old) && !admitsJobs(of: issuer, in: new)
@@ -63,18 +55,14 @@ package struct RevocationTracker {
             let roles = Array(new.roles.all).filter { $0.trustPolicy.text.contains(":oidc-provider/\(issuer)") }
             guard !roles.isEmpty else { continue }
             let files = Array(Set(roles.flatMap(\.managedGrants).flatMap(\.managedBy)).sorted().prefix(filesMax))
-            losses.append(Loss(revocation: GrantRevocation(ofProvider: issuer, managedBy: files), isRemoval: false))
+            losses.append(GrantRevocation(ofProvider: issuer, managedBy: files))
         }
         return losses
     }
 
     /// Stores a loss, together with what earlier changes have taken from the same grant.
-    ///
-    /// - Parameter withDetails: False before feature level 12.
-    package func record(
-        _ loss: Loss, by caller: String, at now: Int64, withDetails: Bool, in new: inout AccountIdentities
-    ) {
-        var revocation = loss.revocation
+    package func record(_ loss: GrantRevocation, by caller: String, at now: Int64, in new: inout AccountIdentities) {
+        var revocation = loss
         (revocation.revokedBy, revocation.revokedAt) = (caller, now)
         if let earlier = new.revocation(id: revocation.id) {
             let otherFiles = earlier.managedBy.filter { !revocation.managedBy.contains($0) }
@@ -85,7 +73,6 @@ package struct RevocationTracker {
                 revocation.details?.access = access
             }
         }
-        if !withDetails { revocation.details = nil }
         new.put(revocation)
     }
 

@@ -85,8 +85,7 @@ package struct SecretGrant {
     var effectiveDocument: String { document(of: effectiveStatements) }
 
     /// The policy that is stored for a role, user or group. It omits the condition on `conclave:RemovesProtection`,
-    /// because nodes and clients of release 0.10.0 recognize a grant by its exact text, which also counts towards
-    /// quotas.
+    /// because a stored grant is recognized by its exact text, which also counts towards quotas.
     package var storedDocument: String { document(of: statements(guardedBy: [:])) }
 
     /// Whether a policy is exactly this grant, as stored or as printed.

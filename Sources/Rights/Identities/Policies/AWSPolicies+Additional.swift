@@ -1,5 +1,4 @@
-/// The built-in managed policies that require release 0.9.0 or later. Their IDs are Conclave's own, and must never
-/// change because stored rows refer to them.
+/// More built-in managed policies. Their IDs are Conclave's own, and must never change because stored rows refer to them.
 extension AWSPolicies {
     static let additionalPolicies = trimmedPolicies + compatibilityPolicies + [auditor]
 
@@ -196,24 +195,4 @@ extension AWSPolicies {
             "ecr:GetDownloadUrlForLayer","ecr:BatchGetImage","logs:CreateLogStream","logs:PutLogEvents"],"Resource":"*"}]}
             """#),
     ]
-}
-
-/// Detects uses of `AWSPolicies.additionalPolicies`, so that they can be refused while the cluster has a node of
-/// release 0.8.0. Such a node does not know these policies, and would deny every call from a user or role that has one.
-extension AccountIdentities {
-    /// Returns the name of a policy in `AWSPolicies.additionalPolicies` that more users, groups or roles use than in
-    /// `old`.
-    package func additionalAWSPolicy(addedSince old: AccountIdentities) -> String? {
-        AWSPolicies.additionalPolicies.first { useCount(of: $0) > old.useCount(of: $0) }?.name
-    }
-
-    /// Returns the name of the policy in `AWSPolicies.additionalPolicies` with this ARN, if any.
-    package func additionalAWSPolicy(ofARN arn: String) -> String? {
-        guard let id = (try? policyRecord(ofPolicy: arn))?.id else { return nil }
-        return AWSPolicies.additionalPolicies.first { $0.id == id }?.name
-    }
-
-    private func useCount(of policy: PolicyRecord) -> Int {
-        referenceCount(.attachment(policy.id)) + referenceCount(.boundary(policy.id))
-    }
 }

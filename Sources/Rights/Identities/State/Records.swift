@@ -162,7 +162,7 @@ struct OpenIDProviderRecord: Taggable {
     @OmittedIfEmpty var thumbprints: [String] = []
     @OmittedIfEmpty var tags: [IAMTag] = []
     /// True if the provider's URL ends in a slash, otherwise nil. Stored separately from the URL, so that both
-    /// spellings share one row and a region on release 0.8.0 still finds the provider.
+    /// spellings share one row.
     var hasTrailingSlash: Bool?
 
     var sortKey: SortKey { SortKey(url) }

@@ -67,13 +67,4 @@ struct SessionKeyTests {
         }
         #expect(try await session.call("GetCallerIdentity").error.type == "InvalidClientTokenId")
     }
-
-    /// Nodes of release 0.4.0 can read only the old token format.
-    @Test func `session tokens omit their access key at older feature levels`() async throws {
-        let service = try TestService(level: .v0_4)
-        let user = try await service.user("alice", policy: policy("*"))
-        let session = try await user.session("GetSessionToken")
-        #expect(session.token?.hasPrefix("AQ") == true)
-        #expect(try await session.arn() == "arn:aws:iam::123456789012:user/alice")
-    }
 }

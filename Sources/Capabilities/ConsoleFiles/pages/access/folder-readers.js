@@ -36,7 +36,6 @@ async function pagesAbout(secret) {
   let next_token;
   do {
     const page = await conclave("ListSecretAccess", { secret, folder: true, next_token });
-    if (!page.folder) throw new Error("This node cannot list the readers of a folder. Upgrade it.");
     pages.push(page);
     // An exact name sorts before all that begin with it, so further pages would only scan other applications.
     next_token = secret.endsWith("*") ? page.next_token : undefined;

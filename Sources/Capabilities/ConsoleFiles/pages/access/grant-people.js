@@ -63,12 +63,11 @@ export async function matchesNothing(pattern) {
 
 /** Stores a grant, and returns the sentences that the caller should read about it. */
 export async function grantToPeople(members) {
-  const { Grant, Replaced, Warnings } = await conclave("PutAccessGrant", members);
+  const { Replaced, Warnings } = await conclave("PutAccessGrant", members);
   const isUnused = members.Pattern && (await matchesNothing(members.Pattern));
   return [
     Replaced && !members.ReplacesGrantId && "This replaces the terms of the earlier grant.",
     isUnused && `Nothing that you can see matches ${members.Pattern}.`,
-    members.ShowNames && !Grant.ShowNames && "It shows no names, because a node runs an older release.",
     ...Warnings,
   ];
 }

@@ -10,10 +10,7 @@ const ES256 = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const base64URL = (buffer) => btoa(String.fromCharCode(...new Uint8Array(buffer))).replace(/[+/=]/g, (sign) => ({ "+": "-", "/": "_" })[sign] ?? "");
 const random = () => base64URL(crypto.getRandomValues(new Uint8Array(32)));
 
-/**
- * Fetches the sign-in settings: `enabled` and, if enabled, `publicUrl` and `provider`. Older nodes respond with an
- * error, which counts as disabled.
- */
+/** Fetches the sign-in settings: `enabled` and, if enabled, `publicUrl` and `provider`. An error counts as disabled. */
 export const fetchOffer = () => exchange("/v1/sign-in").then(read).catch(() => ({}));
 
 /** Returns the command that sets up a terminal for this cluster. */

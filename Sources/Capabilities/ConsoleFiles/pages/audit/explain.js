@@ -97,7 +97,7 @@ function questionsOf(record) {
 /** Renders a suggested change: a sentence, optionally followed by a policy document. */
 function change(text) {
   const [, words, policy] = text.match(/^(.*?)(\{"(?:Version|Effect)".*\})?$/s);
-  return h("li", words.replaceAll("-url ENDPOINT", `-url '${location.origin}'`), policy && h("pre", policy));
+  return h("li", words, policy && h("pre", policy));
 }
 
 function decision(answer) {

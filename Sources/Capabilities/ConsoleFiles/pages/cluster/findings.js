@@ -67,11 +67,7 @@ function fix(finding) {
   const [, sentence, command] = finding.advice.match(ADVICE) ?? [undefined, finding.advice];
   if (page) return [!command && sentence && h("p.quiet", sentence), h("p.fix.if-allowed", page)];
   if (!command) return h("p.quiet", sentence);
-  // Only nodes of release 0.12.0 and older write ENDPOINT.
-  const filled = command
-    .replace(NODE_COMMAND, "sudo $1")
-    .replace(/\b(ITS_)?DIRECTORY\b/g, "/var/lib/conclave")
-    .replaceAll("-url ENDPOINT", `-url '${location.origin}'`);
+  const filled = command.replace(NODE_COMMAND, "sudo $1").replace(/\b(ITS_)?DIRECTORY\b/g, "/var/lib/conclave");
   const profile = command.includes("ITS_PROFILE") && "Replace ITS_PROFILE with your profile for that region.";
   const where = command.includes("ITS_DIRECTORY") ? "that node" : command.includes("--data-dir") && "any node";
   return [

@@ -1,7 +1,7 @@
 // Shows the names and patterns that a person can request, and the names that a request matches. The name of a parameter
 // starts with `ssm:`.
 
-import { conclave, ifAllowed, unless } from "../api/services.js";
+import { conclave, ifAllowed } from "../api/services.js";
 import { session } from "../api/session.js";
 import { button } from "../ui/actions.js";
 import { breakable, h, notice } from "../ui/dom.js";
@@ -11,8 +11,8 @@ import { attempt } from "../ui/problem.js";
 const PAGE_SIZE = 50;
 const MATCHES_SHOWN = 20;
 
-/** Resolves to undefined if a policy denies the call, or on a node of release 0.10.0. */
-const listNames = (members) => unless("UnknownOperation", ifAllowed(conclave("ListRequestableNames", members)));
+/** Resolves to undefined if a policy denies the call. */
+const listNames = (members) => ifAllowed(conclave("ListRequestableNames", members));
 
 /** Returns a page of `Names` and the `Patterns`. Nothing can be requested during an outage. */
 export const requestable = async (members) => (session.isPerson && !session.outage && (await listNames(members))) || { Names: [], Patterns: [] };

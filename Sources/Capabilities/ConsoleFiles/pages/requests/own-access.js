@@ -1,7 +1,7 @@
 // A person's own teams and grants, as `conclave whoami` shows them.
 
 import { RIGHTS, scopeOf } from "../access/terms.js";
-import { conclave, ifAllowed, unless } from "../api/services.js";
+import { conclave, ifAllowed } from "../api/services.js";
 import { session } from "../api/session.js";
 import { h, notice } from "../ui/dom.js";
 import { ago, badge, card, facts, table } from "../ui/layout.js";
@@ -13,9 +13,9 @@ const COLUMNS = {
   Until: ({ ExpiresAt }) => (ExpiresAt ? ["Ends ", ago(ExpiresAt)] : h("span.quiet", "No end")),
 };
 
-/** Resolves to undefined unless the caller is a person, and on a node of release 0.10.0. */
+/** Resolves to undefined unless the caller is a person. */
 export async function ownAccessCard() {
-  const access = session.isPerson && (await unless("UnknownOperation", ifAllowed(conclave("DescribeOwnAccess"))));
+  const access = session.isPerson && (await ifAllowed(conclave("DescribeOwnAccess")));
   if (!access?.Teams) return undefined;
   const teams = facts({ "Your teams, as of your sign-in": access.Teams.join(", ") || "None" });
   const notes = access.Notes.map((text) => notice("", text));

@@ -84,7 +84,7 @@ export function runnersView() {
       "Runners",
       [],
       table(known.Runners.toSorted(order), columns, "No runner has asked for work in the last 30 minutes."),
-      !known.Complete && quiet("A node does not answer, or runs an older release. Its runners are missing here."),
+      !known.Complete && quiet("A node does not answer. Its runners are missing here."),
     ),
   ];
   return live(() => conclave("ListRunners"), draw, () => true);

@@ -1,7 +1,7 @@
 // Loads pages of the secret list. Name searches use SearchSecrets; other filters and sort orders use ListSecrets.
 
 import { missingRight } from "../api/rights.js";
-import { conclave, ifAllowed, secrets, unless } from "../api/services.js";
+import { conclave, ifAllowed, secrets } from "../api/services.js";
 import { withState } from "./badges.js";
 
 const PAGE_SIZE = 50;
@@ -50,12 +50,10 @@ export async function searchUpTo(most, members) {
 export async function firstPage(search, isWanted) {
   if (search.in && search.q) return listed(search, isWanted);
   if (search.sort) return !search.q && (await mayList()) ? listed(search, isWanted) : sortedHere(search);
-  // A node of release 0.8.0 behind the same address does not support SearchSecrets.
-  const page = await unless("UnknownOperation", searched(search));
-  if (page?.secrets.length || page?.folders?.length) return page;
+  const page = await searched(search);
+  if (page.secrets.length || page.folders?.length) return page;
   // Fall back to ListSecrets, since a policy may allow it but not DescribeSecret, which SearchSecrets filters by.
   const fallback = { ...search, in: "name" };
-  if (!page) return listed(fallback, isWanted);
   return (isPrefix(search.folder) && isPrefix(search.q) && (await mayList()) && (await ifAllowed(listed(fallback, isWanted)))) || page;
 }
 

@@ -31,8 +31,8 @@ struct FolderAccess: Codable, Sendable {
     var missing: [String] = []
     /// The region in which the account's grants are changed, if it is another.
     var homeRegion: String?
-    /// Whether a search of the trail reports other regions as gaps. Nil from a node before release 0.13.0.
-    var findsRegionGaps: Bool? = true
+    /// Tells a client of release 0.13.0 that a search of the trail reports other regions as gaps.
+    var findsRegionGaps = true
     /// What precedes a person's subject in the caller ID of their `SignIn` records; nil while sign-in is not enabled.
     var callerIdPrefix: String?
 }

@@ -41,7 +41,6 @@ struct FolderReport: Encodable {
     private(set) var isComplete = true
     /// Why the report may be incomplete, as sentences.
     private(set) var incompleteReasons: [String] = []
-    private var findsRegionGaps = false
 
     private enum CodingKeys: CodingKey {
         case since, until, resources, readers, teams, peopleWithUnknownTeams, changes, notes, isComplete
@@ -59,7 +58,7 @@ struct FolderReport: Encodable {
         do {
             var trail = try await TrailReader(transport, command: "who-can")
             let accounts = Set(resources.compactMap { ARN($0)?.account })
-            let subject = findsRegionGaps ? SearchAuditRecords.Subject(names: patterns, accounts: accounts) : nil
+            let subject = SearchAuditRecords.Subject(names: patterns, accounts: accounts)
             var found = AccessChanges(
                 to: patterns.map(ValueSelection.init), in: accounts, readers: readers.map(\.reader.principal))
             try await trail.forEachRecord(
@@ -70,7 +69,7 @@ struct FolderReport: Encodable {
             changes = found.all
             if let callerIDPrefix {
                 // The sign-ins reach up to now, and a read after the period is no gap in it.
-                let subject = findsRegionGaps ? SearchAuditRecords.Subject(names: [], accounts: accounts) : nil
+                let subject = SearchAuditRecords.Subject(names: [], accounts: accounts)
                 try await addPeople(TeamMembers(callerIDPrefix: callerIDPrefix), about: subject, &trail, transport)
             }
             if trail.isIncomplete {
@@ -100,20 +99,13 @@ struct FolderReport: Encodable {
             let earlierCount = resources.count
             repeat {
                 let page = try await transport.send(query)
-                guard let folder = page.folder else {
-                    throw CommandFailure(
-                        "the node cannot answer for a folder or a period; upgrade it to release 0.12.0")
-                }
+                guard let folder = page.folder else { throw CommandFailure("the node's answer lacks the folder") }
                 resources += folder.resources
                 for entry in folder.entries {
                     resourcesByReader[entry.reader, default: []].formUnion(entry.resources.map { folder.resources[$0] })
                 }
                 notes += page.notes
                 missing.formUnion(folder.missing)
-                findsRegionGaps = folder.findsRegionGaps == true
-                if !findsRegionGaps, let home = folder.homeRegion, !folder.resources.isEmpty {
-                    missing.insert("Changes and people may be missing: grants are changed in \(home). Ask there too.")
-                }
                 callerIDPrefix = folder.callerIdPrefix ?? callerIDPrefix
                 query.nextToken = page.nextToken
             } while query.nextToken != nil
@@ -136,7 +128,7 @@ struct FolderReport: Encodable {
 
     /// Reads the sign-ins up to now, also for a period that has ended, since the readers are those of now.
     private mutating func addPeople(
-        _ members: TeamMembers, about subject: SearchAuditRecords.Subject?, _ trail: inout TrailReader,
+        _ members: TeamMembers, about subject: SearchAuditRecords.Subject, _ trail: inout TrailReader,
         _ transport: QueryTransport
     )
         async throws

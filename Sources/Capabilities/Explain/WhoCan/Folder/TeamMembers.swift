@@ -56,7 +56,7 @@ struct TeamMembers {
 
     /// The people whose teams neither their last record nor a session tells.
     var withUnknownTeams: [Member] {
-        let known = Set(sessions.filter { $0.teams != nil }.map(\.member.subject))
+        let known = Set(sessions.map(\.member.subject))
         return lastSignIns.values.filter { $0.teams == nil && !known.contains($0.member.subject) }.map(\.member)
             .sorted { ($0.person, $0.subject) < ($1.person, $1.subject) }
     }

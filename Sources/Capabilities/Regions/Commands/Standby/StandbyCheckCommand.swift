@@ -48,10 +48,8 @@ struct StandbyCheckCommand: AsyncParsableCommand {
     private func fetchAnswer(_ transport: QueryTransport) async throws -> CheckStandby.Answer {
         do {
             var answer = try await transport.send(CheckStandby(region: region?.trimmed, refresh: true))
-            let directory: String? = if case .adminSocket(let node) = transport { node.directory.path } else { nil }
-            let endpoint = transport.endpoint()
-            for index in answer.reports.indices {
-                answer.reports[index].fillIn(dataDirectory: directory, endpoint: endpoint)
+            if case .adminSocket(let node) = transport {
+                for index in answer.reports.indices { answer.reports[index].fillIn(dataDirectory: node.directory.path) }
             }
             return answer
         } catch {
