@@ -4,13 +4,8 @@ internal import Glibc
 package enum LineWrapping {
     private static let proseWidthMax = 100
     private static let continuationIndent = "  "
-    /// The first words of the commands that messages advise.
-    private static let programs: Set<Substring> = [
-        "conclave", "conclave-client", "aws", "sudo", "systemctl", "journalctl", "kubectl", "helm", "chmod", "chown",
-        "openssl", "printf", "echo", "rm", "df", "iostat", "GRANT", "REVOKE", "ALTER", "CREATE", "SET", "ACL",
-    ]
-    /// Commands that are also English words, and count only after a colon.
-    private static let ambiguousPrograms: Set<Substring> = ["export", "unset", "source", "kill", "install"]
+    /// A message advises Conclave's or AWS's commands by name, and others in quotes or after `run:` or `example:`.
+    private static let commandMarkers: Set<Substring> = ["conclave", "conclave-client", "aws", "run:", "example:"]
 
     /// The width of standard output; nil unless it is a terminal.
     package static var outputWidth: Int? { width(of: STDOUT_FILENO) }
@@ -31,11 +26,11 @@ package enum LineWrapping {
         }.joined(separator: "\n")
     }
 
-    /// Wraps one line that follows `label`, and indents its continuations by the label's width.
+    /// Wraps one line that follows `label`, and indents its continuations by the label's width. A line that advises a
+    /// command stays whole, so that the command can be copied.
     package static func wrap(_ line: String, after label: String, to width: Int? = outputWidth) -> String {
-        guard let width = width.map({ min($0, proseWidthMax) }), label.count + line.count > width else {
-            return label + line
-        }
+        guard let width = width.map({ min($0, proseWidthMax) }), label.count + line.count > width, !advisesCommand(line)
+        else { return label + line }
         let indent = label.isEmpty ? continuationIndent : String(repeating: " ", count: label.count)
         let spans = unbreakableSpans(of: line)
         var lines = [label + (spans.first ?? "")]
@@ -49,43 +44,27 @@ package enum LineWrapping {
         return lines.joined(separator: "\n")
     }
 
-    /// Splits a line into words, but keeps quoted text, JSON and commands whole. A command ends with its sentence.
-    private static func unbreakableSpans(of line: String) -> [String] {
-        let words = line.split(separator: " ", omittingEmptySubsequences: false)
-        var spans: [String] = []
-        var openQuote: Character?
-        var isInCommand = false
-        for (index, word) in words.enumerated() {
-            if openQuote != nil || isInCommand {
-                spans[spans.count - 1] += " " + word
-            } else {
-                spans.append(String(word))
-                isInCommand = startsCommand(at: index, in: words)
-            }
-            var previous: Character = " "
-            for character in word {
-                if character == openQuote {
-                    openQuote = nil
-                } else if openQuote == nil, "'\"`".contains(character), !previous.isLetter, !previous.isNumber {
-                    openQuote = character
-                }
-                previous = character
-            }
-            let endsClause = word.hasSuffix(",") && ["or", "and"].contains(words.dropFirst(index + 1).first)
-            if openQuote == nil, endsClause || word.hasSuffix(".") && word.contains(where: \.isLetter) {
-                isInCommand = false
-            }
+    private static func advisesCommand(_ line: String) -> Bool {
+        // This prefix only labels the line.
+        line.trimmingPrefix("conclave run: ").split(separator: " ").contains {
+            commandMarkers.contains($0) || $0.hasSuffix("/conclave")
         }
-        return spans
     }
 
-    private static func startsCommand(at index: Int, in words: [Substring]) -> Bool {
-        let word = words[index]
-        if word.hasPrefix("{") { return true }
-        // In "conclave run: error: ...", the command only labels the line.
-        guard let next = words.dropFirst(index + 1).first, !next.hasSuffix(":") else { return false }
-        let followsColon = index > 0 && words[index - 1].hasSuffix(":")
-        return programs.contains(word) || word.hasSuffix("/conclave")
-            || followsColon && (ambiguousPrograms.contains(word) || word.hasPrefix("./") || word.contains("="))
+    /// Splits a line into words, but keeps quoted text whole.
+    private static func unbreakableSpans(of line: String) -> [String] {
+        var spans = [""]
+        var openQuote: Character?
+        var previous: Character = " "
+        for character in line {
+            if character == openQuote {
+                openQuote = nil
+            } else if openQuote == nil, "'\"`".contains(character), !previous.isLetter, !previous.isNumber {
+                openQuote = character
+            }
+            if character == " ", openQuote == nil { spans.append("") } else { spans[spans.count - 1].append(character) }
+            previous = character
+        }
+        return spans
     }
 }

@@ -70,7 +70,7 @@ struct LocalCluster {
         guard exitsWithParent else { return }
         for node in nodes {
             guard let process = node.pid else { continue }
-            throw CommandFailure("node \(node.number) of '\(folder)' runs already; stop it first: kill \(process)")
+            throw CommandFailure("node \(node.number) of '\(folder)' runs already; stop it first; run: kill \(process)")
         }
     }
 

@@ -185,7 +185,7 @@ struct LocalNode: Sendable {
             return "node \(number) ended as it started\(reason)"
         }
         return
-            "the cluster has removed node \(number). To put a new one in its place, throw its data away and start again: rm -r \(directory.path.shellQuoted)"
+            "the cluster has removed node \(number). To put a new one in its place, throw its data away and start again; run: rm -r \(directory.path.shellQuoted)"
     }
 
     /// The end of what the node has logged since its last start.

@@ -3,10 +3,21 @@ import Testing
 
 struct LineWrappingTests {
     @Test(arguments: [
-        "conclave access request 'a/*' --reason 'It is down. Help'", "'/home/a b/the file'", "export A=b C=d",
-        "A=b conclave secret get a", #"{"Effect": "Allow", "Action": "a"}"#, "sudo systemctl restart conclave",
+        "Request it: conclave access request 'a/*' --reason TEXT", "Try A=b /usr/bin/conclave secret get a again.",
+        "Then run: rm -r /a", "Write it, for example: echo a > b", "Restart it: sudo systemctl restart conclave",
+        "conclave run: error: it is denied. Request it: conclave access request a",
     ])
-    func keepsCommandsAndQuotedTextWhole(span: String) {
+    func wrapsNoLineThatAdvisesACommand(line: String) {
+        #expect(LineWrapping.wrap(line, to: 10) == line)
+        #expect(LineWrapping.wrap(line, after: "Fix: ", to: 10) == "Fix: " + line)
+    }
+
+    @Test func wrapsProseAfterTheLabelOfRun() {
+        #expect(LineWrapping.wrap("conclave run: error: it ended", to: 20) == "conclave run: error:\n  it ended")
+    }
+
+    @Test(arguments: ["'/home/a b/the file'", "'helm upgrade a b'", #""It is down. Help""#])
+    func keepsQuotedTextWhole(span: String) {
         let line = "The node's check failed, so try this: \(span). Then look again."
         for width in 1...120 {
             let wrapped = LineWrapping.wrap(line, to: width)

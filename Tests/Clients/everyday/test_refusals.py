@@ -103,8 +103,8 @@ def api_commands(command, path=()):
 
 
 def wide_lines(screen):
-    """Returns the lines of over 100 columns, except those that hold only a command or one value."""
-    unbreakable = re.compile(r" *((conclave|aws) (?!run:).*|([\w ]{1,15}(:| ) +)?\S+)")
+    """Returns the lines of over 100 columns, except those that advise a command or hold only one value."""
+    unbreakable = re.compile(r"(.*[ /])?(conclave|aws) (?!run:).*| *([\w ]{1,15}(:| ) +)?\S+")
     return [line for line in screen.splitlines() if len(line) > 100 and not unbreakable.fullmatch(line)]
 
 

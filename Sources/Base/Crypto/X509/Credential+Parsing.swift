@@ -31,7 +31,7 @@ extension Credential {
             throw CredentialError(
                 part: .key,
                 reason: needsPassphrase
-                    ? "the key is locked with a passphrase, for which a service cannot ask; write it without one: openssl pkey -in LOCKED -out KEY"
+                    ? "the key is locked with a passphrase, for which a service cannot ask; to write it without one, run: openssl pkey -in LOCKED -out KEY"
                     : "no private key in PEM form can be read (\(error.reason))")
         }
         defer { ErrorQueue.clear() }

@@ -69,7 +69,7 @@ extension TrailCopier {
                 text:
                     "Node \(localNodeID) cannot keep its copies of the other nodes' audit trails: \(problem). Calls are answered all the same.",
                 advice:
-                    "Free some space, lower audit-copy-keep-bytes, or repair the disk. On that node: df -h ITS_DIRECTORY/audit-copies",
+                    "Free some space, lower audit-copy-keep-bytes, or repair the disk. On that node, run: df -h ITS_DIRECTORY/audit-copies",
                 gracePeriod: .seconds(3))
         }
     }

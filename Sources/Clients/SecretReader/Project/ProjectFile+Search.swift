@@ -51,7 +51,7 @@ extension ProjectFile {
         }
         try checkOwner(status, path, trustsRoot: trustsRoot, advice: advice)
         guard status.st_mode & S_IWOTH == 0 else {
-            throw CommandFailure("every user can write '\(path)'; run chmod o-w on it, or \(advice)")
+            throw CommandFailure("every user can write '\(path)'; run 'chmod o-w' on it, or \(advice)")
         }
         return try ProjectFile(text: try TextFile.read(descriptor: descriptor, path: path), path: path)
     }

@@ -15,7 +15,7 @@ extension Finding {
             NodeFindingCode.diskSlow, subject: "node \(node)",
             text:
                 "Within the last minute, at least five writes to the disk of node \(node) took more than a second each. Its clients wait for them.",
-            advice: "Check the disk of node \(node), and what else writes to it, for example with: iostat -x 1")
+            advice: "Check the disk of node \(node), and what else writes to it, for example: iostat -x 1")
     }
 
     static func nodeStarting(_ node: UInt64) -> Finding {

@@ -21,7 +21,8 @@ extension NodeContext {
                     StateFindingCode.fileRepaired, severity: isRecent ? .warning : .advice, subject: "node \(node)",
                     text: "Node \(node) has rewritten damaged files: \(repairedPaths.joined(separator: ", ")).",
                     advice: "Check the disk and the memory of node \(node). "
-                        + "Then, on its machine: rm \(directory.repairedFilesList.shellQuoted)", since: repairedAt))
+                        + "Then, on its machine, run: rm \(directory.repairedFilesList.shellQuoted)", since: repairedAt)
+            )
         }
         return findings
     }

@@ -70,7 +70,7 @@ extension NodeContext {
             subject: "node \(node)",
             text: "Node \(node) has recovered from \(repair.source). Its state file was damaged: \(record.cause).",
             advice:
-                "Check the disk and the memory of node \(node). Then, on its machine: rm -r \(directory.damagedStateDirectory.shellQuoted)",
+                "Check the disk and the memory of node \(node). Then, on its machine, run: rm -r \(directory.damagedStateDirectory.shellQuoted)",
             since: Timestamp(millisecondsSince1970: repair.at))
     }
 

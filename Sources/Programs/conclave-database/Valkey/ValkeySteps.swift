@@ -28,7 +28,7 @@ struct ValkeySteps {
         let saving = "Save that with ACL SAVE or in the configuration"
         guard request.administrator != nil else {
             return
-                "Create an administrator with: ACL SETUSER keeper on >PASSWORD \(rules) (on each server). \(saving), "
+                "To create an administrator, run: ACL SETUSER keeper on >PASSWORD \(rules) (on each server). \(saving), "
                 + "store its login in a secret, and run \(LoginFormat.administratorCommand)"
         }
         let user = try administratorLogins()[0].user
