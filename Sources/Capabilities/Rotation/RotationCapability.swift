@@ -80,14 +80,3 @@ package struct RotationCapability: SimpleCapability {
 
     package func close() async { await standbyRoleCheck.close() }
 }
-
-extension RotationCapability {
-    package static var pauseFlag: StatusFlag {
-        StatusFlag("rotationsPaused", notice: pauseNotice) { try !$0.store.permissions().rotate.isAllowed }
-    }
-
-    /// The notice of a command that knows that the cluster's rotations are paused, but not which hold pauses them.
-    static let pauseNotice = """
-        Rotations are paused, as are functions and scheduled deletions. 'conclave status' says why, and what to do.
-        """
-}

@@ -39,7 +39,8 @@ package protocol Capability: Sendable {
     /// Sets up what must exist when the first peer message arrives. The keyring and the state are open by now.
     static func startEarly(_ settings: Settings, on node: inout StartingNode) throws -> EarlyPart
 
-    /// Starts the work that runs on every node. The node's peer links are up by now, but it may not have caught up yet.
+    /// Starts the work that runs on every node. The node's peer links are up by now, and its state has
+    /// ``FeatureLevel/oldestServed``, but it may not have caught up yet.
     init(on node: NodeContext, early: EarlyPart) async
 
     /// Creates the per-node objects that the capability's operations share, such as caches. Called once, to build the

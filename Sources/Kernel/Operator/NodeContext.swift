@@ -22,7 +22,6 @@ package final class NodeContext: Sendable {
     package let findingCatalog: FindingCatalog
     package let certificate: ServedCertificate
     package let auditActions: [any AuditAction]
-    let statusFlags: [StatusFlag]
     let isCompacting = Atomic(false)
     private let startedCapabilities = Mutex<[any Capability]>([])
     private let activeServices = Mutex<Services?>(nil)
@@ -30,7 +29,7 @@ package final class NodeContext: Sendable {
 
     package init(
         member: ClusterMember, store: StateStore, directory: DataDirectory, trail: Trail?, counters: RequestCounters,
-        statusFlags: [StatusFlag], auditActions: [any AuditAction], findingCatalog: FindingCatalog,
+        auditActions: [any AuditAction], findingCatalog: FindingCatalog,
         findings: FindingRegistry, certificate: ServedCertificate, logger: Logger
     ) {
         self.member = member
@@ -38,7 +37,6 @@ package final class NodeContext: Sendable {
         self.directory = directory
         self.trail = trail
         self.counters = counters
-        self.statusFlags = statusFlags
         self.auditActions = auditActions
         self.findings = findings
         self.findingCatalog = findingCatalog
@@ -46,7 +44,7 @@ package final class NodeContext: Sendable {
         self.logger = logger
     }
 
-    /// The capabilities that have started, in that order.
+    /// The capabilities, in the order of their start. Empty until the state has ``FeatureLevel/oldestServed``.
     package var capabilities: [any Capability] { startedCapabilities.withLock { $0 } }
 
     package func add(_ capability: any Capability) { startedCapabilities.withLock { $0.append(capability) } }

@@ -10,7 +10,6 @@ package import State
 package protocol Program: Sendable {
     static var capabilities: [any Capability.Type] { get }
     static var unsealer: any Unsealer.Type { get }
-    static var statusFlags: [StatusFlag] { get }
 }
 
 extension Program {

@@ -55,7 +55,6 @@ extension Conclave: Program, SecretObserverProvider, ParameterObserverProvider, 
     }
 
     static var unsealer: any Unsealer.Type { SealedNode.self }
-    static var statusFlags: [StatusFlag] { [RotationCapability.pauseFlag] }
     static var secretObservers: [any SecretObserver] { [RotationSecretObserver(), ReplicasSecretObserver()] }
     static var parameterObservers: [any ParameterObserver] { [ReplicasParameterObserver()] }
     static var watchKinds: [any WatchKind.Type] { [SecretWatchKind.self, ParameterWatchKind.self] }

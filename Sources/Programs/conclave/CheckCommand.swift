@@ -118,6 +118,7 @@ struct CheckCommand: AsyncParsableCommand, NodeFilesCommand, Sendable {
             return
         }
         try directory.checkHasNode()
+        try directory.checkUpgradeHold()
         try directory.checkCanRestrictToOwner()
         let sealedKeyring = try SealedKeyring(path: directory.keyringFile)
         _ = try directory.region()

@@ -72,7 +72,7 @@ struct ClusterGroup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster", abstract: "Inspect the cluster and change its members.",
         subcommands: sorted(
-            ClusterCommands.all(of: Conclave.self) + [ClusterPods.self, ClusterRecover<Conclave>.self],
+            ClusterCommands.all + [ClusterPods.self, ClusterRecover<Conclave>.self],
             inOrder: "status members authority token pods"))
 }
 

@@ -17,27 +17,33 @@ internal import TLS
 /// Serves operators and clients on a node that has started.
 extension NodeProcess {
     /// Returns once the node is asked to stop, and its listeners are closed.
-    func serve(_ node: NodeContext, _ identity: NodeIdentity, _ taskCounter: EventLoopTaskCounter) async throws {
-        let capabilities = node.capabilities
-        try await node.startVerifyingFiles(including: settings.startupFiles)
+    func serve(
+        _ node: NodeContext, _ starts: [ConfiguredCapability.Start], _ identity: NodeIdentity,
+        _ taskCounter: EventLoopTaskCounter
+    ) async throws {
+        func startCapabilities() async throws -> FindingMonitor {
+            for start in starts { node.add(await start(node)) }
+            try await node.startVerifyingFiles(including: settings.startupFiles)
+            return FindingMonitor(node, certificate: certificate)
+        }
+        var findingMonitor = try node.store.level() < .oldestServed ? nil : try await startCapabilities()
         let handler = AdminHandler(node, requestTypes: Conclave.adminRequests)
         let admin = try await AdminServer.start(
             at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton, shortcut: node.answerWhileDiskHangs
         ) {
             await handler.answer($0, on: $1)
         }
-        let findingMonitor = FindingMonitor(node, capabilities: capabilities, certificate: certificate)
         let budget = FileDescriptorBudget(settings, logger: logger)
-        let pages = OpsPages(
-            node: node, capabilities: capabilities, certificate: certificate, api: apiListener, work: taskCounter)
+        let pages = OpsPages(node: node, certificate: certificate, api: apiListener, work: taskCounter)
         let opsServer = try await startOpsServer(
             OpsResponder(health: { pages.health }, metrics: { pages.metrics }), budget)
+        if findingMonitor == nil, try await waitForServedLevel(node) { findingMonitor = try await startCapabilities() }
         if let clusterRecord = try await waitForClusterRecord(node.store, with: identity) {
             // The first call may build an index, which must not block an event loop. Calls report a failure themselves.
             _ = try? await runBlocking { try node.store.permissions() }
             let services = makeServices(node, budget)
             var leaderTasks: [any LeaderTask] = []
-            for capability in capabilities { leaderTasks += await capability.serve(services) }
+            for capability in node.capabilities { leaderTasks += await capability.serve(services) }
             leaderTasks += [
                 Migrator(logger: logger), Rekeyer(node.member, logger: logger), CARotator(node.member, logger: logger),
             ]
@@ -49,7 +55,7 @@ extension NodeProcess {
             }
             await node.member.node.lead(with: leaderTasks)
             node.startServing(services)
-            findingMonitor.triggerRound()
+            findingMonitor?.triggerRound()
             try await serveClients(node, services, clusterRecord, budget, pages)
             await node.member.node.lead(with: [])
             housekeeping.close()
@@ -59,7 +65,26 @@ extension NodeProcess {
         unlink(directory.opsAddressFile)
         await opsServer?.shutdown(grace: .seconds(1))
         await admin.close()
-        await findingMonitor.close()
+        await findingMonitor?.close()
+    }
+
+    /// Waits until the state has the oldest level at which a node serves. Until then, only Raft and `apply` run: old data
+    /// waits for the leader to raise the level, and a new node for its first entries.
+    ///
+    /// - Returns: False if the node is asked to stop first.
+    private func waitForServedLevel(_ node: NodeContext) async throws -> Bool {
+        defer { findings.update([], by: "start", at: WallClock.now) }
+        var nextReport = ContinuousClock.now + .milliseconds(500)
+        while try node.store.level() < .oldestServed {
+            guard !processEvents.isStopping else { return false }
+            if .now >= nextReport, let reason = try? await node.reasonToWait() {
+                findings.update([reason], by: "start", at: WallClock.now)
+                systemd.report(reason.text, isReady: true)
+                nextReport = .now + .seconds(1)
+            }
+            try await Task.sleep(for: .milliseconds(20))
+        }
+        return true
     }
 
     /// Returns the cluster record from which the API certificate is issued. A node that has just joined first waits

@@ -1,6 +1,7 @@
 internal import API
 internal import Access
 internal import AuditRecords
+internal import AuditTrail
 internal import ClusterIdentity
 internal import CommandLine
 internal import Glibc
@@ -52,6 +53,7 @@ struct NodeProcess {
         if let files = settings.certificateFiles {
             _ = try NodeCertificate.load(certificateFile: files.certificate, keyFile: files.key)
         }
+        try directory.checkUpgradeHold()
         guard try await joinOrLockDirectory(), case (let keyring, var startupRecords)? = try await openKeyring() else {
             return logger.notice("stopped")
         }
@@ -65,9 +67,10 @@ struct NodeProcess {
         }
 
         let taskCounter = EventLoopTaskCounter()
-        let node = try await start(identity, store, startupRecords, taskCounter)
-        try await serve(node, identity, taskCounter)
+        let (node, starts) = try await start(identity, store, startupRecords, taskCounter)
+        try await serve(node, starts, identity, taskCounter)
         for capability in node.capabilities.reversed() { await capability.close() }
+        if node.capabilities.isEmpty { node.trail?.close() }
         await node.member.close()
 
         if processEvents.stopCause == .closed { try ProcessRestart.restartNow() }
@@ -117,12 +120,13 @@ struct NodeProcess {
         }
     }
 
-    /// Runs each capability's `startEarly`, which must precede peer traffic, then starts the cluster member, then the
-    /// capabilities.
+    /// Runs each capability's `startEarly`, which must precede peer traffic, and then starts the cluster member.
+    ///
+    /// - Returns: The node, and the last step of each capability's start.
     private func start(
         _ identity: NodeIdentity, _ store: StateStore, _ startupRecords: [AuditRecord],
         _ taskCounter: EventLoopTaskCounter
-    ) async throws -> NodeContext {
+    ) async throws -> (NodeContext, [ConfiguredCapability.Start]) {
         let data = try NodeData(
             directory: directory, store: store, node: identity.node, reserveFreeByteCount: settings.reserveFreeByteCount
         )
@@ -147,12 +151,10 @@ struct NodeProcess {
 
         let node = NodeContext(
             member: member, store: store, directory: directory, trail: startingNode.member.node.trail,
-            counters: RequestCounters(services: Conclave.services), statusFlags: Conclave.statusFlags,
-            auditActions: Conclave.auditActions,
+            counters: RequestCounters(services: Conclave.services), auditActions: Conclave.auditActions,
             findingCatalog: FindingCatalog(Conclave.findingCodes), findings: findings, certificate: certificate,
             logger: logger)
-        for start in starts { node.add(await start(node)) }
-        return node
+        return (node, starts)
     }
 
     private func startMember(_ node: StartingNode) async throws -> ClusterMember {

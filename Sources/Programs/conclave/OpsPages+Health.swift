@@ -36,6 +36,7 @@ extension OpsPages {
             "state": node.store.isTrusted ? nil : "untrusted",
             "reads": member.node.passesBarrier ? nil : "failing",
             "certificate": api.isListening && !certificate.isValid(at: WallClock.now) ? "invalid" : nil,
+            "upgrade": member.node.board.featureLevel < .oldestServed && facts.commit > .zero ? "unfinished" : nil,
             "hold": permission?.hold?.description,
         ]
         let faultFields = faults.compactMap { name, value in value.map { #","\#(name)":"\#($0)""# } }.joined()

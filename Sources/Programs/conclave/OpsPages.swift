@@ -13,7 +13,6 @@ internal import Telemetry
 /// What the ops listener shows of a node.
 struct OpsPages: Sendable {
     let node: NodeContext
-    let capabilities: [any Capability]
     let certificate: ServedCertificate
     let api: APIListenerState
     /// Of the event loop of the core and the links.
@@ -39,7 +38,7 @@ struct OpsPages: Sendable {
         addState(to: &page)
         addKeys(to: &page)
         addAuthority(to: &page)
-        for capability in capabilities { capability.addMetrics(to: &page) }
+        for capability in node.capabilities { capability.addMetrics(to: &page) }
         return page
     }
 

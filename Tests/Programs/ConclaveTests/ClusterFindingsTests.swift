@@ -12,6 +12,10 @@ struct ClusterFindingsTests {
     }
 
     private func allFindings(_ change: (inout ClusterStatus) -> Void) -> [Finding] {
+        ClusterFindings(status(change), expectedIndex: 100).allFindings
+    }
+
+    private func status(_ change: (inout ClusterStatus) -> Void) -> ClusterStatus {
         let level = FeatureLevel.newest.rawValue
         let nodes = (1...3 as ClosedRange<UInt64>).map { id in
             ClusterStatus.NodeRow(
@@ -21,9 +25,9 @@ struct ClusterFindingsTests {
         }
         var status = ClusterStatus(
             clusterID: "c", region: "us-east-1", node: 1, leader: 1, term: 1, nodes: nodes, health: .healthy,
-            toleratedLosses: 1, level: level)
+            toleratedLosses: 1, level: level, keys: .idle)
         change(&status)
-        return ClusterFindings(status, expectedIndex: 100).allFindings
+        return status
     }
 
     @Test(arguments: [1, 2]) func `a removal is advised only while a majority can carry it out`(lostCount: Int) {
@@ -127,8 +131,22 @@ struct ClusterFindingsTests {
         #expect(found == ["warning node-sealed"])
     }
 
+    @Test(arguments: [
+        (0, false, "Wait a moment"), (0, true, "cluster upgrade --activate"), (1, false, "cluster remove --node 2"),
+        (2, false, "cluster recover"),
+    ])
+    func `a cluster with old data says what it waits for`(silentCount: Int, isHeld: Bool, advice: String) {
+        var old = status {
+            $0.upgradeHeld = isHeld
+            for index in 0..<silentCount { $0.nodes[index + 1].role = .unreachable }
+        }
+        #expect(Finding.upgradeNeeded(old) == nil)
+        old.level = FeatureLevel.v0_12.rawValue
+        #expect(Finding.upgradeNeeded(old)?.advice.contains(advice) == true)
+    }
+
     @Test func `an upgrade is a warning only while its features are off`() {
-        #expect(findings { $0.level = 7 } == ["warning upgrade-unfinished"])
+        #expect(findings { $0.level = FeatureLevel.oldestServed.rawValue } == ["warning upgrade-unfinished"])
         #expect(findings { $0.nodes[1].version = "0.9.1" } == ["advice upgrade-unfinished"])
         #expect(findings { $0.upgradeHeld = true } == ["advice upgrade-held"])
     }

@@ -11,6 +11,12 @@ import Testing
 
 @testable import Operator
 
+@testable import State
+
+extension KeysReport {
+    static let idle = KeysReport(term: 1, phase: "idle", waitingFor: [])
+}
+
 @Suite("Status output for operators")
 struct StatusTests {
     private func row(_ id: UInt64, _ role: NodeRole, leader: UInt64?) -> ClusterStatus.NodeRow {
@@ -26,7 +32,7 @@ struct StatusTests {
             ClusterStatus(
                 clusterID: "c", region: "r", node: 1, leader: rows.first { $0.role == .leader }?.id, term: 1,
                 nodes: rows, health: health,
-                toleratedLosses: toleratedLosses)
+                toleratedLosses: toleratedLosses, level: FeatureLevel.newest.rawValue, keys: .idle)
         ).plainText
     }
 
@@ -43,8 +49,6 @@ struct StatusTests {
         #expect(
             text([two[0], row(2, .unreachable, leader: nil)], .noQuorum, toleratedLosses: nil).hasSuffix(
                 "when more than half of the voting nodes answer.\n"))
-        // A node of the previous release does not report `toleratedLosses`.
-        #expect(!text(two, .healthy, toleratedLosses: nil).contains("lost"))
     }
 
     @Test(
@@ -57,9 +61,12 @@ struct StatusTests {
             facts.leader = NodeID(1)
             facts.commit = LogIndex(5_000)
             facts.applied = LogIndex(applied)
-            return NodeStatus(
+            var status = NodeStatus(
                 facts, id: id, diskFreeByteCount: nil, isDiskLow: false, certificateNotAfter: 0, version: "1",
                 stateHashes: [])
+            status.hasPassedProbe = true
+            status.heard = [1, 2].filter { $0 != id.raw }
+            return status
         }
         let view = ClusterView(
             localStatus: status(NodeID(1), .leader, applied: 5_000),
@@ -87,12 +94,12 @@ struct StatusTests {
         arguments: [(false, "an upgrade is under way."), (true, "an upgrade is held.")])
     func upgrade(isHeld: Bool, expected: String) {
         var node = row(1, .leader, leader: 1)
-        node.levelMax = 1
+        node.levelMax = FeatureLevel.newest.rawValue
         var status = ClusterStatus(
-            clusterID: "c", region: "r", node: 1, leader: 1, term: 1, nodes: [node], health: .healthy, level: 0,
-            upgradeHeld: isHeld)
+            clusterID: "c", region: "r", node: 1, leader: 1, term: 1, nodes: [node], health: .healthy,
+            level: FeatureLevel.oldestServed.rawValue, upgradeHeld: isHeld, keys: .idle)
         #expect(ClusterTable.text(status).plainText.contains(expected))
-        status.level = 1
+        status.level = FeatureLevel.newest.rawValue
         status.migrating = true
         #expect(ClusterTable.text(status).plainText.contains("still being migrated"))
     }
@@ -110,12 +117,12 @@ struct StatusTests {
 
     @Test("a hold is reported even before an upgrade starts")
     func hold() {
-        func text(held: Bool, migrating: Bool = false, level: UInt16? = 0) -> String {
+        func text(held: Bool, migrating: Bool = false) -> String {
             UpgradeReport(
                 ClusterStatus(
                     clusterID: "c", region: "r", node: 1, leader: 1, term: 1, nodes: [row(1, .leader, leader: 1)],
                     health: .healthy,
-                    level: level, upgradeHeld: held, migrating: migrating)
+                    level: FeatureLevel.newest.rawValue, upgradeHeld: held, migrating: migrating, keys: .idle)
             ).text
         }
         #expect(text(held: false).hasSuffix("There is nothing to do.\n"))
@@ -124,7 +131,6 @@ struct StatusTests {
         #expect(
             text(held: true, migrating: true).contains("still migrating")
                 && text(held: true, migrating: true).contains("is held"))
-        #expect(text(held: false, level: nil).contains("the old release"))
         #expect(
             text(held: true).hasSuffix("The next upgrade is held. To end the hold, run this command with --activate.\n")
         )

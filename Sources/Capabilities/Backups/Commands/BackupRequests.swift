@@ -94,6 +94,7 @@ struct DrillSnapshotRequest: AdminRequest {
 struct ListRootSealsRequest: AdminRequest {
     static let path = ["backups", "_0", "seals"]
     static let impact = AdminImpact.harmless
+    static let isAnsweredBeforeServing = true
     var auditFields: AuditFields? { nil }
 
     func answer(on node: NodeContext) async throws -> [RootSeal] {

@@ -31,7 +31,7 @@ struct RunningCluster {
         // A copy, since a scratch store may have activated another term.
         let keyring = keyring.copy()
         // During a rotation the keyring has two sets of keys, and only the node knows which is in use.
-        if keyring.terms.count > 1, let keys = status.keys { keyring.activate(term: keys.term) }
+        if keyring.terms.count > 1 { keyring.activate(term: status.keys.term) }
         return RestoreWriter(client: client, keyring: keyring, schema: schema, undoSince: undoSince)
     }
 

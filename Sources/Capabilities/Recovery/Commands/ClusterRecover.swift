@@ -55,6 +55,7 @@ package struct ClusterRecover<Main: Program>: AsyncParsableCommand, NodeFilesCom
         let directory = try DataDirectory(flag: dataDir)
         let sealPath = try directory.sealKeyFile(flag: seal.sealKeyFile)
         try directory.lock()
+        try directory.checkUpgradeHold()
         let keyring = try await seal.keyring(of: directory)
         let identity = try NodeIdentity.read(from: directory.identityFile, keyring: keyring)
         let store: StateStore

@@ -54,11 +54,6 @@ struct PairedRegions: PairedClusterRegistry {
         transition.recordSystemEvent(ReplicasAuditAction.regionAuthorityChanged, ["region": name])
     }
 
-    func downstreamClusters(below level: FeatureLevel, in store: StateStore) throws -> [String] {
-        guard let home = try store.sharedAccounts.home(), home.region == store.scope.region else { return [] }
-        return try home.sharedWithRegions.filter { (try store.replicas.level(ofRegion: $0) ?? .v0_1) < level }
-    }
-
     func homeCluster(namedBy failure: StoreFailure) -> String? {
         if case .refusal(RegionFailure.homeIs(let home)) = failure { home } else { nil }
     }

@@ -27,10 +27,11 @@ struct CloseClusterRequest: AdminRequest {
 struct GetSealStateRequest: AdminRequest {
     static let path = ["seals", "_0", "state"]
     static let impact = AdminImpact.harmless
+    static let isAnsweredBeforeServing = true
     var auditFields: AuditFields? { nil }
 
     func answer(on node: NodeContext) async throws -> SealState {
-        guard try !node.sealHandler.closer.closeMarker.state.isClosed else {
+        guard !CloseMarker(of: node.directory).state.isClosed else {
             throw CommandFailure("the node is closing; try again")
         }
         return SealState(status: .open)
@@ -44,12 +45,13 @@ struct OpenNodeRequest: AdminRequest {
 
     static let path = ["seals", "_0", "open"]
     static let impact = AdminImpact.harmless
+    static let isAnsweredBeforeServing = true
     var timeoutSeconds: Int { SealHandler.sealTestTimeoutSeconds }
     var auditFields: AuditFields? { AuditFields(.write, share == nil ? SealsAuditAction.openNode : .enterShare) }
 
     func answer(on node: NodeContext) async throws -> SealState {
         let state = try await GetSealStateRequest().answer(on: node)
-        try node.sealHandler.closer.closeMarker.markOpen()
+        try CloseMarker(of: node.directory).markOpen()
         return state
     }
 }

@@ -74,6 +74,7 @@ struct RemoveSealRequest: AdminRequest {
 struct LendRootKeyRequest: AdminRequest {
     static let path = ["seals", "_0", "lendRootKey"]
     static let impact = AdminImpact.harmless
+    static let isAnsweredBeforeServing = true
     var auditFields: AuditFields? { AuditFields(.read, SealsAuditAction.lendRootKey) }
 
     func answer(on node: NodeContext) async throws -> SecretBytes { node.store.keyring.rootKeyForOperator }

@@ -87,7 +87,7 @@ package struct Refounding: Sendable {
     private func writeEnd(at time: Timestamp, then commands: [any StateCommand]) throws {
         let opened = try OpenedLog(settings, store: store, logger: logger)
         let survey = Survey(opened.state)
-        // Not in the log yet, whose level may be too low. The running node puts it there.
+        // The running node puts it into the log.
         var file = try RecoveryFile.read(for: settings)
         let recovery = MajorityRecovery(
             time: time, survivor: settings.id, timeline: try store.timeline().id, lastEntry: survey.last, commit: survey.commit)
@@ -103,9 +103,11 @@ package struct Refounding: Sendable {
 
     // MARK: Both
 
-    /// As in any upgrade, the newest level begins when the node runs, unless the operator holds it.
+    /// The new cluster has at least the level at which it serves. As in any upgrade, the newest level begins when the node runs, unless the
+    /// operator holds it.
     private func alone(after known: Membership) -> Membership {
-        Membership(voters: [settings.id], generation: known.generation + 1, featureLevel: known.featureLevel)
+        Membership(
+            voters: [settings.id], generation: known.generation + 1, featureLevel: max(known.featureLevel, FeatureLevel.oldestServed.rawValue))
     }
 
     private func write(
@@ -114,7 +116,7 @@ package struct Refounding: Sendable {
     ) throws {
         let level = FeatureLevel(rawValue: alone.featureLevel)
         var commands: [any StateCommand] = [ClusterCommand.refound(by: founder)] + laterCommands
-        if let commit, level >= .v0_11 { commands.insert(TimelineCommand.forkAfterRecovery(commitIndex: commit.raw), at: 0) }
+        if let commit { commands.insert(TimelineCommand.forkAfterRecovery(commitIndex: commit.raw), at: 0) }
         // The log may retire the keys that the state is still at.
         let keyring = store.keyring.copy()
         keyring.activate(term: keyring.terms.upperBound)

@@ -31,12 +31,8 @@ package struct AdminClient: AdminSender, Sendable {
     /// - Returns: The response, positioned at the start of its body.
     /// - Throws: ``NodeNotRunning``, or ``CommandFailure`` with the node's error message.
     package func beginRequest(_ request: some AdminRequest) throws -> AdminResponseReader {
-        try beginRequest(line: [UInt8](try request.line()), timeoutSeconds: request.timeoutSeconds)
-    }
-
-    private func beginRequest(line: [UInt8], timeoutSeconds: Int) throws -> AdminResponseReader {
-        let reader = AdminResponseReader(descriptor: try connectSocket(), timeoutSeconds: timeoutSeconds)
-        let line = line + [UInt8(ascii: "\n")]
+        let line = [UInt8](try request.line()) + [UInt8(ascii: "\n")]
+        let reader = AdminResponseReader(descriptor: try connectSocket(), timeoutSeconds: request.timeoutSeconds)
         guard Glibc.send(reader.descriptor, line, line.count, CInt(MSG_NOSIGNAL)) == line.count else {
             throw AdminResponseReader.errnoFailure("cannot ask the node")
         }

@@ -71,6 +71,12 @@ package struct AdminHandler: Sendable {
 
     private func run<Request: AdminRequest>(_ request: Request) async -> Response {
         do {
+            if node.capabilities.isEmpty, !Request.isAnsweredBeforeServing {
+                guard let finding = Finding.upgradeNeeded(try await node.status()) else {
+                    throw CommandFailure.notServingYet
+                }
+                throw CommandFailure("\(finding.text) \(node.directory.fillingIn(finding.advice))")
+            }
             await node.member.node.applier.commitAppliedEntries()
             return Request.response(for: try await request.answer(on: node))
         } catch ProposalFailure.unavailable where RequestArrival.current?.hasStalled == true {
@@ -100,11 +106,6 @@ package struct AdminHandler: Sendable {
         }
         return WallClock.now.adding(milliseconds: validSeconds * 1_000)
     }
-}
-
-extension CommandFailure {
-    /// Whether the node does not know the request. Released nodes say so only by this text, so it must not change.
-    package var isUnknownRequest: Bool { description == AdminHandler.Response.unknownRequest.error }
 }
 
 extension AdminHandler.Response {

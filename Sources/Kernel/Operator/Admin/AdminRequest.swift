@@ -15,6 +15,9 @@ package protocol AdminRequest: Codable, Sendable {
     /// `{"region":{"_0":{"list":REQUEST}}}`. No request's path begins with another's.
     static var path: [String] { get }
     static var impact: AdminImpact { get }
+    /// Whether a node below ``FeatureLevel/oldestServed`` answers the request, before any capability has started. Only
+    /// for requests that show, finish or unblock the upgrade, or save a snapshot.
+    static var isAnsweredBeforeServing: Bool { get }
     /// How long the node may stay silent before or during its response, in seconds. A change must wait for consensus.
     var timeoutSeconds: Int { get }
     /// The fields of the request's audit record; nil for a status query, which is not audited.
@@ -41,6 +44,7 @@ package enum AdminImpact: Sendable {
 }
 
 extension AdminRequest {
+    package static var isAnsweredBeforeServing: Bool { false }
     package var timeoutSeconds: Int { 60 }
 }
 

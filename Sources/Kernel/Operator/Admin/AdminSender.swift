@@ -25,16 +25,6 @@ extension AdminSender {
 
     package func sendIgnoringAnswer(_ request: some AdminRequest) throws { _ = try adminClient.body(of: request) }
 
-    /// Sends a change whose answer only adds details, so that the command succeeds with a node of any release.
-    ///
-    /// - Returns: Nil if the answer is empty or cannot be decoded.
-    package func sendIgnoringUnreadableAnswer<Request: AdminRequest, Value: Codable>(_ request: Request) throws
-        -> Value? where Request.Answer == Value?
-    {
-        let json = try adminClient.body(of: request)
-        return try? JSONText.value(Value.self, from: json)
-    }
-
     /// Also returns the node's own JSON for `--format json`, since a newer node's has members that the answer lacks.
     package func sendKeepingJSON<Request: AdminRequest>(_ request: Request) throws -> (
         answer: Request.Answer, json: SecretBytes

@@ -6,9 +6,9 @@ internal import Glibc
 
 /// `conclave cluster ...`: the commands that inspect and manage a running cluster through a node on this machine.
 package enum ClusterCommands {
-    package static func all<Main: Program>(of program: Main.Type) -> [any ParsableCommand.Type] {
+    package static var all: [any ParsableCommand.Type] {
         [
-            Status<Main>.self, Members.self, AuthorityCommand.self, Token.self, Add.self, Remove.self, Replace.self,
+            Status.self, Members.self, AuthorityCommand.self, Token.self, Add.self, Remove.self, Replace.self,
             TransferLeader.self,
             Upgrade.self, ClusterVerify.self, Account.self,
         ]
@@ -16,7 +16,7 @@ package enum ClusterCommands {
 }
 
 extension ClusterCommands {
-    struct Status<Main: Program>: AsyncParsableCommand {
+    struct Status: AsyncParsableCommand {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
                 commandName: "status", abstract: "Show the health of the cluster and of each node.",
@@ -42,7 +42,7 @@ extension ClusterCommands {
             if options.format == .json {
                 FileHandles.print(JSONText.line(status))
             } else {
-                FileHandles.print(coloured: ClusterTable.text(status, flags: Main.statusFlags))
+                FileHandles.print(coloured: ClusterTable.text(status))
                 // Ignore errors: the caller may not have permission, and the exit status does not depend on the
                 // findings.
                 if let report = try? await options.connect().send(GetStatus()) {
@@ -198,7 +198,7 @@ extension ClusterCommands {
 extension LocalNodeOptions {
     /// Removes a node, and prints warnings on standard error about any of its data that could not be saved.
     fileprivate func remove(node id: UInt64) throws {
-        for warning in try sendIgnoringUnreadableAnswer(RemoveNodeRequest(number: id))?.warnings ?? [] {
+        for warning in try send(RemoveNodeRequest(number: id)).warnings {
             FileHandles.printToStandardError(warning)
         }
     }

@@ -9,6 +9,7 @@ internal import struct Raft.NodeID
 struct ClusterStatusRequest: AdminRequest {
     static let path = ["status"]
     static let impact = AdminImpact.harmless
+    static let isAnsweredBeforeServing = true
     var timeoutSeconds: Int { 10 }
     var auditFields: AuditFields? { nil }
 
@@ -18,6 +19,7 @@ struct ClusterStatusRequest: AdminRequest {
 package struct FindingsRequest: AdminRequest {
     package static let path = ["findings"]
     package static let impact = AdminImpact.harmless
+    package static let isAnsweredBeforeServing = true
     package var timeoutSeconds: Int { 10 }
     package var auditFields: AuditFields? { nil }
 
@@ -34,6 +36,7 @@ struct TransferLeadershipRequest: AdminRequest {
 
     static let path = ["transferLeadership"]
     static let impact = AdminImpact.harmless
+    static let isAnsweredBeforeServing = true
     var auditFields: AuditFields? {
         AuditFields(.write, KernelAuditAction.transferLeadership, ["node": to?.description])
     }
@@ -53,6 +56,7 @@ struct HoldUpgradeRequest: AdminRequest {
 
     static let path = ["holdUpgrade"]
     static let impact = AdminImpact.harmless
+    static let isAnsweredBeforeServing = true
     var auditFields: AuditFields? { AuditFields(.write, isHeld ? KernelAuditAction.holdUpgrade : .activateUpgrade) }
 
     func answer(on node: NodeContext) async throws {
@@ -67,6 +71,7 @@ package struct SnapshotRequest: AdminRequest {
 
     package static let path = ["snapshot"]
     package static let impact = AdminImpact.harmless
+    package static let isAnsweredBeforeServing = true
     package var auditFields: AuditFields? {
         AuditFields(.read, KernelAuditAction.saveSnapshot, ["local": "\(isLocal)"])
     }

@@ -1,7 +1,7 @@
 package import Node
 
 /// The answer to ``ClusterStatusRequest``.
-package struct ClusterStatus: Sendable {
+package struct ClusterStatus: Codable, Sendable {
     package enum Health: String, Codable, Sendable {
         case healthy
         /// Something needs attention: a node is unreachable, serves no reads, is low on disk space, has a wrong clock
@@ -38,7 +38,7 @@ package struct ClusterStatus: Sendable {
         /// The days until the node's peer certificate expires.
         var certificateDays: Int?
         var version: String
-        /// The highest feature level that the node supports; nil if it runs release 0.1 or does not respond.
+        /// The highest feature level that the node supports; nil if it does not respond.
         var levelMax: UInt16?
         var state: MemberState
         package var stateHash: String?
@@ -54,10 +54,9 @@ package struct ClusterStatus: Sendable {
         /// The index at which the leader's log contradicts an entry that the node committed; nil if there is no such
         /// conflict.
         var conflictIndex: UInt64?
-        /// Nil if the node does not respond, or runs a release before 0.10.0.
+        /// Nil if the node does not respond.
         var verification: NodeVerification?
-        /// Whether a read has passed the node's barrier in the last five seconds. Nil if the node does not respond, or
-        /// the reporting node runs a release before 0.12.0.
+        /// Whether a read has passed the node's barrier in the last five seconds. Nil if the node does not respond.
         var passesBarrier: Bool?
         /// The peers that connect to the node, and to which it cannot connect; nil if there are none.
         var cannotConnectTo: [UInt64]?
@@ -78,81 +77,25 @@ package struct ClusterStatus: Sendable {
     var term: UInt64
     package var nodes: [NodeRow]
     package var health: Health
-    /// How many more voters can fail before the cluster stops serving. Nil without quorum, or if the reporting node
-    /// runs an older release.
+    /// How many more voters can fail before the cluster stops serving. Nil without quorum.
     var toleratedLosses: Int?
-    /// The cluster's ``FeatureLevel``. Nil if the reporting node runs release 0.1.
-    package var level: UInt16?
+    /// The cluster's ``FeatureLevel``.
+    package var level: UInt16
     /// Whether the operator holds the cluster at its current level.
-    var upgradeHeld: Bool?
-    /// Whether state rows still need to be migrated to the level's layout. Nil if the reporting node runs an older
-    /// release.
-    var migrating: Bool?
-    /// Nil if the reporting node runs an older release.
-    package var keys: KeysReport?
+    var upgradeHeld = false
+    /// Whether state rows still need to be migrated to the level's layout.
+    var migrating = false
+    package var keys: KeysReport
     /// Nil if no CA rotation is in progress.
     var authorityRotation: CARotationReport?
-    /// The value of each ``StatusFlag``, by name. A node with an older release may report fewer flags.
-    var flags: [String: Bool] = [:]
 
-    var answeringVoterCount: Int { nodes.count { $0.voter && $0.isReachable && $0.isInConsensus } }
-    var hasAnsweringMajority: Bool { answeringVoterCount > nodes.count(where: \.voter) / 2 }
-}
-
-/// In JSON, the flags are top-level members alongside the other properties.
-extension ClusterStatus: Codable {
-    private enum MemberKey: String, CodingKey {
+    private enum CodingKeys: String, CodingKey {
         // Spelled the way that the snake-case key strategies convert an abbreviation.
         case clusterID = "clusterId"
         case region, node, leader, term, nodes, health, toleratedLosses, level, upgradeHeld, migrating, keys,
             authorityRotation
     }
 
-    private struct FlagName: CodingKey {
-        let stringValue: String
-        var intValue: Int? { nil }
-
-        init(stringValue: String) { self.stringValue = stringValue }
-        init?(intValue: Int) { nil }
-    }
-
-    package init(from decoder: any Decoder) throws {
-        let members = try decoder.container(keyedBy: MemberKey.self)
-        clusterID = try members.decode(String.self, forKey: .clusterID)
-        region = try members.decode(String.self, forKey: .region)
-        node = try members.decode(UInt64.self, forKey: .node)
-        leader = try members.decodeIfPresent(UInt64.self, forKey: .leader)
-        term = try members.decode(UInt64.self, forKey: .term)
-        nodes = try members.decode([NodeRow].self, forKey: .nodes)
-        health = try members.decode(Health.self, forKey: .health)
-        toleratedLosses = try members.decodeIfPresent(Int.self, forKey: .toleratedLosses)
-        level = try members.decodeIfPresent(UInt16.self, forKey: .level)
-        upgradeHeld = try members.decodeIfPresent(Bool.self, forKey: .upgradeHeld)
-        migrating = try members.decodeIfPresent(Bool.self, forKey: .migrating)
-        keys = try members.decodeIfPresent(KeysReport.self, forKey: .keys)
-        authorityRotation = try members.decodeIfPresent(CARotationReport.self, forKey: .authorityRotation)
-        let flagContainer = try decoder.container(keyedBy: FlagName.self)
-        for name in flagContainer.allKeys where MemberKey(stringValue: name.stringValue) == nil {
-            flags[name.stringValue] = try? flagContainer.decode(Bool.self, forKey: name)
-        }
-    }
-
-    package func encode(to encoder: any Encoder) throws {
-        var members = encoder.container(keyedBy: MemberKey.self)
-        try members.encode(clusterID, forKey: .clusterID)
-        try members.encode(region, forKey: .region)
-        try members.encode(node, forKey: .node)
-        try members.encodeIfPresent(leader, forKey: .leader)
-        try members.encode(term, forKey: .term)
-        try members.encode(nodes, forKey: .nodes)
-        try members.encode(health, forKey: .health)
-        try members.encodeIfPresent(toleratedLosses, forKey: .toleratedLosses)
-        try members.encodeIfPresent(level, forKey: .level)
-        try members.encodeIfPresent(upgradeHeld, forKey: .upgradeHeld)
-        try members.encodeIfPresent(migrating, forKey: .migrating)
-        try members.encodeIfPresent(keys, forKey: .keys)
-        try members.encodeIfPresent(authorityRotation, forKey: .authorityRotation)
-        var flagContainer = encoder.container(keyedBy: FlagName.self)
-        for (name, isSet) in flags { try flagContainer.encode(isSet, forKey: FlagName(stringValue: name)) }
-    }
+    var answeringVoterCount: Int { nodes.count { $0.voter && $0.isReachable && $0.isInConsensus } }
+    var hasAnsweringMajority: Bool { answeringVoterCount > nodes.count(where: \.voter) / 2 }
 }

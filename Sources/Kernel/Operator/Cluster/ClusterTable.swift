@@ -16,8 +16,7 @@ enum ClusterTable {
         case version = "VERSION"
     }
 
-    /// - Parameter flags: The flags for which this program has a notice to print.
-    static func text(_ status: ClusterStatus, flags: [StatusFlag] = []) -> ColouredText {
+    static func text(_ status: ClusterStatus) -> ColouredText {
         func number(_ value: (some BinaryInteger)?) -> String { value.map { "\($0)" } ?? "-" }
         let rows = status.nodes.map { row in
             [
@@ -35,7 +34,7 @@ enum ClusterTable {
         let health = ColouredText(
             status.health.rawValue, status.health == .healthy ? .good : status.health == .degraded ? .warning : .bad)
         return
-            "\(table)\nCluster \(status.clusterID), region \(status.region): \(health). Leader: \(leader). \(notices(status, flags))"
+            "\(table)\nCluster \(status.clusterID), region \(status.region): \(health). Leader: \(leader). \(notices(status))"
     }
 
     private static func colour(of row: ClusterStatus.NodeRow, in column: Column) -> ColouredText.Colour? {
@@ -48,11 +47,12 @@ enum ClusterTable {
         }
     }
 
-    private static func notices(_ status: ClusterStatus, _ flags: [StatusFlag]) -> String {
+    private static func notices(_ status: ClusterStatus) -> String {
         UpgradeReport(status).summary + "\n"
-            + faultToleranceNotice(status) + (status.keys?.progressMessage.map { $0 + "\n" } ?? "")
+            + (Finding.upgradeNeeded(status).map { $0.text + "\n" } ?? faultToleranceNotice(status))
+            + (status.keys.progressMessage.map { $0 + "\n" } ?? "")
             + auditNotices(status.nodes) + clockNotices(status.nodes)
-            + sealedNotices(status.nodes) + hungDiskNotices(status.nodes) + flagNotices(flags, status)
+            + sealedNotices(status.nodes) + hungDiskNotices(status.nodes)
             + connectionNotices(status.nodes) + (status.authorityRotation.map { $0.summary + "\n" } ?? "")
     }
 
@@ -81,10 +81,6 @@ enum ClusterTable {
         return wrongClockNotices.joined()
             + (isDisputed
                 ? "No majority of the nodes agrees on the time. Writes are refused until you set the clocks.\n" : "")
-    }
-
-    private static func flagNotices(_ flags: [StatusFlag], _ status: ClusterStatus) -> String {
-        flags.filter { status.flags[$0.name] == true }.map { $0.notice + "\n" }.joined()
     }
 
     /// Lists the nodes whose audit trail is failing, and those that keep none while other nodes do.

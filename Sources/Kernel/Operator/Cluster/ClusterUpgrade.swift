@@ -37,7 +37,9 @@ extension ClusterCommands {
 
         func run() async throws {
             if hold || activate {
-                guard try canNodeAcceptHold() else { return try writeHoldFile() }
+                let runningLevel = try runningNodeLevel()
+                if hold { try checkCanHold(at: runningLevel ?? node.directory.storedLevel) }
+                guard runningLevel != nil else { return try writeHoldFile() }
                 try node.send(HoldUpgradeRequest(isHeld: hold))
             }
             let deadline = ContinuousClock.now + Self.activationTimeout
@@ -48,20 +50,33 @@ extension ClusterCommands {
             }
             let report = UpgradeReport(status)
             let success = activate && report.isComplete ? "The upgrade is finished.\n" : ""
-            if node.format == .json { FileHandles.print(json) } else { FileHandles.print(success + report.text) }
+            if node.format == .json {
+                FileHandles.print(json)
+            } else if let finding = Finding.upgradeNeeded(status) {
+                FileHandles.print("\(finding.text)\n\(try node.directory.fillingIn(finding.advice))\n")
+            } else {
+                FileHandles.print(success + report.text)
+            }
             if activate && !report.isComplete { throw ExitCode(1) }
         }
 
-        /// Whether a node runs here that supports holds. A node that runs but does not respond is an error, because it
-        /// would not read a hold file written now.
-        private func canNodeAcceptHold() throws -> Bool {
+        private func checkCanHold(at level: FeatureLevel?) throws(CommandFailure) {
+            guard let level, level < .oldestServed else { return }
+            throw CommandFailure(
+                "the upgrade cannot be held at release \(level.release ?? ""), where this release cannot serve; "
+                    + "to keep a way back, save a snapshot first")
+        }
+
+        /// Returns nil if no node runs here. A node that runs but does not respond is an error, because it would not
+        /// read a hold file written now.
+        private func runningNodeLevel() throws -> FeatureLevel? {
             do {
-                return try node.status().status.level != nil
+                return FeatureLevel(rawValue: try node.status().status.level)
             } catch is NodeNotRunning {
                 let directory = try DataDirectory(flag: node.dataDir)
                 try directory.checkOwnedByCurrentUser()
                 try directory.takeLock(else: "it is starting or stopping, so try again in a moment")
-                return false
+                return nil
             }
         }
 
@@ -83,8 +98,6 @@ extension ClusterCommands {
 
 /// Describes the progress of an upgrade for an operator.
 struct UpgradeReport {
-    /// False if the status comes from release 0.1, which does not report a level.
-    private let isLevelKnown: Bool
     private let level: FeatureLevel
     /// The highest level that any node supports.
     private let targetLevel: FeatureLevel
@@ -100,17 +113,16 @@ struct UpgradeReport {
             FeatureLevel(rawValue: row.levelMax ?? FeatureLevel.v0_1.rawValue)
         }
         let highestLevel = status.nodes.map(supportedLevel).max() ?? .v0_1
-        isLevelKnown = status.level != nil
-        level = FeatureLevel(rawValue: status.level ?? FeatureLevel.v0_1.rawValue)
+        level = FeatureLevel(rawValue: status.level)
         self.targetLevel = highestLevel
         outdatedNodes = status.nodes.filter { supportedLevel($0) < highestLevel }
         newestVersion = status.nodes.first { supportedLevel($0) == highestLevel }?.version ?? ""
-        isHeld = status.upgradeHeld ?? false
-        isMigrating = status.migrating ?? false
+        isHeld = status.upgradeHeld
+        isMigrating = status.migrating
     }
 
     var isLevelAboutToRise: Bool { level < targetLevel && outdatedNodes.isEmpty && !isHeld }
-    var isComplete: Bool { isLevelKnown && level >= targetLevel }
+    var isComplete: Bool { level >= targetLevel }
 
     /// The sentence that `cluster status` prints below its table.
     var summary: String {
@@ -122,9 +134,6 @@ struct UpgradeReport {
     }
 
     var text: String {
-        guard isLevelKnown else {
-            return "This node runs the old release. Run this command on a node with the new release.\n"
-        }
         guard level < targetLevel else {
             let migrationNotice = isMigrating ? " The nodes are still migrating their data, and serve meanwhile." : ""
             let holdNotice =

@@ -43,16 +43,16 @@ extension NodeContext {
         }
         let health = Self.health(view, voters, rows)
         let keys = try KeysReport(member, store: store, view)
+        let level = member.node.board.featureLevel
+        let needsAttention = keys.obstacle != nil || level < .oldestServed
         return ClusterStatus(
             clusterID: store.keyring.clusterID, region: registry?.cluster.region ?? "", node: localStatus.id,
             leader: leader?.id, term: localStatus.term,
-            nodes: rows, health: health == .healthy && keys.obstacle != nil ? .degraded : health,
+            nodes: rows, health: health == .healthy && needsAttention ? .degraded : health,
             toleratedLosses: view.failureTolerance(of: voters),
-            level: member.node.board.facts.membership.membership.featureLevel,
-            upgradeHeld: localStatus.upgradeHold?.isHeld,
+            level: level.rawValue, upgradeHeld: localStatus.upgradeHold?.isHeld == true,
             migrating: try member.isMigrating(), keys: keys,
-            authorityRotation: try member.caRotationProgress(by: view).map { CARotationReport($0) },
-            flags: Dictionary(uniqueKeysWithValues: try statusFlags.map { ($0.name, try $0.isSet(self)) }))
+            authorityRotation: try member.caRotationProgress(by: view).map { CARotationReport($0) })
     }
 
     static func health(_ view: ClusterView, _ voters: [NodeID], _ rows: [ClusterStatus.NodeRow]) -> ClusterStatus.Health

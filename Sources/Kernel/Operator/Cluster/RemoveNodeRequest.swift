@@ -15,9 +15,10 @@ struct RemoveNodeRequest: AdminRequest {
 
     static let path = ["removeNode"]
     static let impact = AdminImpact.needsConsent
+    static let isAnsweredBeforeServing = true
     var auditFields: AuditFields? { AuditFields(.write, KernelAuditAction.removeNode, ["node": "\(number)"]) }
 
-    func answer(on node: NodeContext) async throws -> RemovalReport? {
+    func answer(on node: NodeContext) async throws -> RemovalReport {
         let (id, member) = (NodeID(number), node.member)
         let view = try await node.settledView(forRemovalOf: id)
         try node.requireQuorum(without: id, by: view)
@@ -26,6 +27,14 @@ struct RemoveNodeRequest: AdminRequest {
             report.warnings.append(
                 "Node \(id) has confirmed writes that the others lack. Keep its data directory until you have restored them."
             )
+        }
+        if node.capabilities.isEmpty {
+            // No observer can save what only that node has.
+            guard !view.isRunning(id) else {
+                throw CommandFailure("node \(id) is not removed, since it answers; finish the upgrade first")
+            }
+            report.warnings.append(
+                "Keep the data directory of node \(id), if you have it: it has that node's audit trail.")
         }
         for case let observer as any RemovalObserver in node.capabilities {
             report.warnings += try await observer.prepareRemoval(of: id.raw)

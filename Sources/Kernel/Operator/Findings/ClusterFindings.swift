@@ -150,7 +150,7 @@ struct ClusterFindings {
     }
 
     private var keyRotationFinding: Finding? {
-        guard let keys = status.keys else { return nil }
+        let keys = status.keys
         if let obstacle = keys.obstacle {
             return Finding(
                 ClusterFindingCode.keyRotationStuck,
@@ -193,10 +193,9 @@ struct ClusterFindings {
         }
         let releaseList = releases.map { "\($0.key) on \(Self.describeNodes($0.value.map(\.id)))" }.joined(
             separator: "; ")
-        let isHeld = status.upgradeHeld == true
+        let isHeld = status.upgradeHeld
         guard UpgradeReport(status).isComplete else {
-            let effect =
-                "Until the upgrade is finished, its new features are off, and each node shows only the findings that it sees itself."
+            let effect = "Until the upgrade is finished, its new features are off."
             return Finding(
                 isHeld ? ClusterFindingCode.upgradeHeld : .upgradeUnfinished,
                 text: "\(isHeld ? "The upgrade is held. " : "")Releases: \(releaseList). \(effect)",

@@ -61,8 +61,8 @@ package final class FindingMonitor: Sendable {
     private let timer = WorkQueue<Never>(countMax: 0, byteCountMax: 0)
     private let thread = Mutex<WorkerThread?>(nil)
 
-    /// Starts the monitor's thread, with the checks of the kernel and of `capabilities`.
-    package convenience init(_ node: NodeContext, capabilities: [any Capability], certificate: ServedCertificate) {
+    /// Starts the monitor's thread, with the checks of the kernel and of the node's capabilities.
+    package convenience init(_ node: NodeContext, certificate: ServedCertificate) {
         let member = node.member
         let commitHistory = CommitHistory()
         let probe = NodeProbe(
@@ -92,7 +92,7 @@ package final class FindingMonitor: Sendable {
                 return try node.store.clusterRecord()?.authorityFindings(at: now, hasClockJumped: hasClockJumped) ?? []
             },
         ]
-        let capabilityChecks = capabilities.map { capability in
+        let capabilityChecks = node.capabilities.map { capability in
             Check(name: Self.name(of: capability)) { try await capability.findings() }
         }
         let checks = (kernelChecks + capabilityChecks).map { check in

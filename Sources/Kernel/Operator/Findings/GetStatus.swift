@@ -87,12 +87,7 @@ struct GetStatus: AdminQuery {
     }
 
     func send(_ node: AdminClient) throws -> StatusReport {
-        var report: StatusReport
-        do {
-            report = try node.send(FindingsRequest())
-        } catch let refusal as CommandFailure where refusal.isUnknownRequest {
-            report = StatusReport(ofOlderNode: try node.status().status, at: WallClock.now)
-        }
+        var report = try node.send(FindingsRequest())
         report.fillIn(dataDirectory: node.directory.path)
         return report
     }

@@ -65,7 +65,10 @@ extension NodeContext {
         summary: StatusReport.Summary?, reported: [Finding], immediate: [Finding]
     ) {
         let localNodeID = member.node.id.raw
-        guard findings.isComplete else { return (nil, findings.activeFindings, [.nodeStarting(localNodeID)]) }
+        guard findings.isComplete else {
+            let reason = capabilities.isEmpty ? try await reasonToWait() : .nodeStarting(localNodeID)
+            return (nil, findings.activeFindings.filter { $0.identity != reason.identity }, [reason])
+        }
         async let query = Self.withTimeout(Self.eventLoopTimeout) {
             try await self.queryNodes(refreshing: isRefreshing)
         }
@@ -79,24 +82,21 @@ extension NodeContext {
             )
         }
         var view = queriedView
-        if let answers { view.peerStatuses.removeAll { answers[$0.id] == nil } }
+        view.peerStatuses.removeAll { answers[$0.id] == nil }
         let status = try status(by: view)
         let reachability = ReachabilityFindings(status: status)
         var reportedFindings = reachability.corrected(localFindings, reportedBy: localNodeID)
         var incompleteReasons: [Finding] = []
-        if let answers {
-            for (id, answer) in answers.sorted(by: { $0.key < $1.key }) {
-                do {
-                    let list = try JSONDecoder().decode([Finding]?.self, from: Data(answer.readableBytesView))
-                    if let list {
-                        reportedFindings += reachability.corrected(list, reportedBy: id)
-                    } else {
-                        incompleteReasons.append(.nodeStarting(id))
-                    }
-                } catch {
-                    incompleteReasons.append(
-                        .checkFailed("Nodes", on: localNodeID, reason: "the findings of node \(id) cannot be read"))
+        for (id, answer) in answers.sorted(by: { $0.key < $1.key }) {
+            do {
+                if let list = try JSONDecoder().decode([Finding]?.self, from: Data(answer.readableBytesView)) {
+                    reportedFindings += reachability.corrected(list, reportedBy: id)
+                } else {
+                    incompleteReasons.append(.nodeStarting(id))
                 }
+            } catch {
+                incompleteReasons.append(
+                    .checkFailed("Nodes", on: localNodeID, reason: "the findings of node \(id) cannot be read"))
             }
         }
         return (
@@ -106,10 +106,8 @@ extension NodeContext {
         )
     }
 
-    /// - Returns: The cluster view, and the encoded findings by node ID. The findings are nil until all nodes support
-    ///   the request.
-    private func queryNodes(refreshing isRefreshing: Bool) async throws -> (ClusterView, [UInt64: ByteBuffer]?) {
-        guard member.node.board.featureLevel >= .v0_9 else { return (try await member.refreshView(), nil) }
+    /// - Returns: The cluster view, and the encoded findings by node ID.
+    private func queryNodes(refreshing isRefreshing: Bool) async throws -> (ClusterView, [UInt64: ByteBuffer]) {
         async let answers = member.queryFindings(refreshing: isRefreshing)
         return (try await member.refreshView(), try await answers)
     }

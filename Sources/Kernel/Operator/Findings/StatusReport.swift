@@ -13,7 +13,7 @@ package struct StatusReport: Codable, Sendable {
         let leader: UInt64?
         let nodes: Int
         let nodesAnswering: Int
-        /// Nil if the node runs a release before 0.10.0.
+        /// Nil if no node has verified its state yet.
         let verification: ClusterVerification?
         /// Nil if the cluster does not ship its changes to a backup.
         let backupLag: BackupLag?
@@ -44,16 +44,6 @@ package struct StatusReport: Codable, Sendable {
     package init(cluster: Summary? = nil, findings: [Finding]) {
         self.cluster = cluster
         self.findings = findings.merged
-    }
-
-    /// Builds a report from the status of a node whose older release does not produce findings.
-    init(ofOlderNode status: ClusterStatus, at now: Timestamp) {
-        let olderReleaseFinding = Finding(
-            ClusterFindingCode.upgradeUnfinished,
-            text: "Node \(status.node) runs an older release, which checks only nodes, disks, clocks and keys.",
-            advice: "Start every node with the new release.")
-        self.init(cluster: Summary(status), findings: [olderReleaseFinding] + ClusterFindings(status).allFindings)
-        for index in findings.indices { findings[index].since = now }
     }
 
     var needsAttention: Bool { findings.contains { $0.severity != .advice } }

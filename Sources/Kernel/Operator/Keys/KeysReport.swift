@@ -19,7 +19,9 @@ package struct KeysReport: Codable, Sendable {
     var obstacle: String?
     /// When the last rotation ended, in seconds since 1970.
     var rotatedAt: Int64?
+}
 
+extension KeysReport {
     init(_ member: ClusterMember, store: StateStore, _ view: ClusterView) throws {
         let rekeying = try store.rekeying()
         let progress = try rekeying.sweepCursor.map(store.progress)

@@ -35,7 +35,8 @@ package struct RotateKeys: AsyncParsableCommand {
         defer { progress.end() }
         var printedMessage = ""
         for poll in 1... {
-            guard let keys = try fetchKeysReport(), let message = keys.progressMessage else { break }
+            let keys = try fetchKeysReport()
+            guard let message = keys.progressMessage else { break }
             guard keys.obstacle == nil else { throw CommandFailure(message) }
             progress.update(message)
             if !progress.isEnabled, node.format == .text, poll.isMultiple(of: Self.pollsPerLine),
@@ -51,7 +52,7 @@ package struct RotateKeys: AsyncParsableCommand {
         node.printSuccess("The cluster has new keys, and every node has destroyed the old ones." + sessions)
     }
 
-    private func fetchKeysReport() throws(CommandFailure) -> KeysReport? {
+    private func fetchKeysReport() throws(CommandFailure) -> KeysReport {
         do { return try node.status().status.keys } catch {
             throw CommandFailure("the key rotation continues, but cannot be watched from here: \(error)")
         }

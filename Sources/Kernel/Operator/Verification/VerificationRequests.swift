@@ -14,6 +14,7 @@ package struct VerifyStatesRequest: AdminRequest {
 
     package static let path = ["verify"]
     package static let impact = AdminImpact.harmless
+    package static let isAnsweredBeforeServing = true
     package var timeoutSeconds: Int { 3_600 }
     package var auditFields: AuditFields? { nil }
 
@@ -49,6 +50,7 @@ package struct RepairStatesRequest: AdminRequest {
 
     package static let path = ["repairStates"]
     package static let impact = AdminImpact.needsConsent
+    package static let isAnsweredBeforeServing = true
     package var auditFields: AuditFields? {
         isConfirmed ? AuditFields(.write, KernelAuditAction.repairStates, ["source": "\(source)"]) : nil
     }
@@ -99,6 +101,7 @@ package struct RepairStatesRequest: AdminRequest {
 struct CompactRequest: AdminRequest {
     static let path = ["compact"]
     static let impact = AdminImpact.harmless
+    static let isAnsweredBeforeServing = true
     var timeoutSeconds: Int { 3_600 }
     var auditFields: AuditFields? { AuditFields(.write, KernelAuditAction.compactState) }
 

@@ -30,10 +30,6 @@ package protocol PairedClusterRegistry: StateObserver {
         _ pem: String, for name: String, replacing expectedDigest: Digest, in transition: inout Transition,
         _ txn: inout WriteTransaction) throws
 
-    /// Returns the names of the paired clusters that get their accounts from this one and are not known to have reached
-    /// `level`.
-    func downstreamClusters(below level: FeatureLevel, in store: StateStore) throws -> [String]
-
     /// If `failure` says that the account must be changed in a paired cluster, returns that cluster's name.
     func homeCluster(namedBy failure: StoreFailure) -> String?
 
@@ -65,12 +61,6 @@ extension StateStore {
     func pairedClusters(in txn: borrowing some Transaction & ~Copyable) throws -> [PairedCluster] {
         guard let registry = schema.pairedClusters else { return [] }
         return try registry.all(in: self, txn)
-    }
-
-    /// Returns the names of the paired clusters that get their accounts from this one and are not known to have reached
-    /// `level`.
-    package func downstreamClusters(below level: FeatureLevel) throws -> [String] {
-        try schema.pairedClusters?.downstreamClusters(below: level, in: self) ?? []
     }
 
     /// If a command was refused because the account must be changed in a paired cluster, returns that cluster's name.

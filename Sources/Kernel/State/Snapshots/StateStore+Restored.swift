@@ -7,9 +7,8 @@ extension StateStore {
     /// Removes a newly restored state's ability to act as the original cluster: it gets its own timeline and session
     /// key, the ``RestorePause`` begins, and each ``StateObserver`` updates its rows.
     ///
-    /// Runs before the new cluster's log begins, and not as a mutation, which would have the snapshot's feature level,
-    /// whose rules must not change. Other nodes get these rows with their first snapshot. Releases before 0.9 keep the
-    /// rows and ignore them.
+    /// Runs before the new cluster's log begins, and not as a mutation. Other nodes get these rows with their first
+    /// snapshot.
     ///
     /// - Parameter isSalvaged: Whether rows may be lost. The timeline then inherits no entry for certain.
     /// - Parameter sharedIndex: The last entry that is certain to be the original's, if that is not the state's last.

@@ -1,6 +1,6 @@
 import ByteCodec
 import Keyring
-import LMDB
+package import LMDB
 import Synchronization
 
 /// Verifies that the stored rows are those that were written.
@@ -11,10 +11,7 @@ extension StateStore {
     package static func verifyFile(in directory: String, schema: Schema) throws {
         try StateDamage.translating {
             guard let reader = try FileReader(directory: directory), try reader.verify() == .noChecksums else { return }
-            var format: UInt8?
-            try reader.forEachRow(of: TableDescription.meta.name) { key, value in
-                if key.text == "format" { format = UInt8(value.text) }
-            }
+            let format = try reader.stateFormat()
             guard format != nil || reader.nonEmptyTables.isEmpty else {
                 throw StateDamage(cause: "it does not say which format it has")
             }
@@ -87,6 +84,22 @@ extension StateStore {
     package func onSuspectedDamage(_ handler: (@Sendable () -> Void)?) {
         suspectedDamageHandler.withLock { $0 = handler }
         environment.onDamage(handler)
+    }
+}
+
+extension FileReader {
+    /// The level of a state file, which this leaves unchanged. Nil if it has no cluster yet, or an unknown format.
+    package func clusterLevel() throws -> FeatureLevel? {
+        guard nonEmptyTables.contains(TableDescription.cluster.name) else { return nil }
+        return try stateFormat().flatMap { FeatureLevel(format: $0) }
+    }
+
+    fileprivate func stateFormat() throws -> UInt8? {
+        var format: UInt8?
+        try forEachRow(of: TableDescription.meta.name) { key, value in
+            if key.text == "format" { format = UInt8(value.text) }
+        }
+        return format
     }
 }
 

@@ -40,7 +40,7 @@ final class RekeyingTests {
 
     private func createMutation(_ name: String, encryptedFor other: String? = nil, keyTerm: UInt32 = 1) -> Mutation {
         let arn = SecretReference.of(other ?? name).arn
-        let cipher = ValueCipher(oldKeys) { .newest }
+        let cipher = ValueCipher(oldKeys)
         let version = cipher.newVersion(VersionID("v1"), (.binary, .random(count: 7)), of: arn, at: fixture.now)
         let command = Command.createSecret(CreateSecret(secret: .of(name), version: version))
         return Mutation(account: StoreFixture.account, at: fixture.now, keyTerm: keyTerm, command: command)
