@@ -34,7 +34,6 @@ const TLS_MODES = { verify: "Verified", "verify-ca": "Verified, except the host'
 /** @type {Record<string, string>} */
 const REFUSAL_TITLES = {
   form: "This value cannot rotate where it is.",
-  upgrade: "Finish the upgrade first.",
   unfinished: "Finish or abandon the present rotation first, on the secret's Rotation tab.",
   administrator: "This administrator cannot be used.",
 };
