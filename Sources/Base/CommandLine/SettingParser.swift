@@ -40,9 +40,7 @@ package enum SettingParser {
     /// Whether a host is the wildcard address: `0.0.0.0`, which may be written `0`, or `::`.
     package static func isWildcardAddress(_ host: String) -> Bool {
         var ipv4 = in_addr()
-        var ipv6 = in6_addr()
-        if inet_aton(host, &ipv4) == 1 { return ipv4.s_addr == 0 }
-        return inet_pton(AF_INET6, host, &ipv6) == 1 && withUnsafeBytes(of: ipv6) { $0.allSatisfy { $0 == 0 } }
+        return inet_aton(host, &ipv4) == 1 ? ipv4.s_addr == 0 : IPAddress(host)?.bits == 0
     }
 
     /// Validates a DNS name or an IP address for use in a certificate.

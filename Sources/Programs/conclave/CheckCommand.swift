@@ -18,6 +18,8 @@ struct CheckCommand: AsyncParsableCommand, NodeFilesCommand, Sendable {
             Takes the options of 'conclave serve', and reads the files that they name: certificates, the seal key, and the keys of the data directory. \
             Without them, it checks the package's configuration. \
             A faulty file for S3 or for an audit receiver only causes a warning, since the node starts without it. \
+            With HTTPS_PROXY, it tries the route to each KMS seal. One that answers only without the proxy belongs in NO_PROXY: \
+            that is an error if the node has no other seal, and else a warning. \
             Nothing is changed, and the node may run meanwhile. The state and the log are not read: 'conclave cluster verify' checks those.
 
             Example:
@@ -127,10 +129,9 @@ struct CheckCommand: AsyncParsableCommand, NodeFilesCommand, Sendable {
             return FileHandles.printToStandardError("The node is closed; it waits for 'conclave operator open'.")
         }
         var keyring = try shares.key(for: sealedKeyring.labels).map { try sealedKeyring.open(with: $0) }
-        if keyring == nil {
-            keyring = try await SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: sealedKeyring.clusterID)
-                .openAtStart(sealedKeyring, from: directory.keyringFile)
-        }
+        let keyProvider = SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: sealedKeyring.clusterID)
+        if keyring == nil { keyring = try await keyProvider.openAtStart(sealedKeyring, from: directory.keyringFile) }
+        try await keyProvider.checkRoutes(to: sealedKeyring.labels, isOpen: keyring != nil)
         // This is not an error: the node must start before it can be unsealed.
         guard let keyring else {
             return FileHandles.printToStandardError(

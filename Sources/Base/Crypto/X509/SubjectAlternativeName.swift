@@ -1,4 +1,5 @@
 internal import COpenSSL
+internal import Encodings
 internal import Glibc
 
 /// One name that a certificate vouches for (RFC 5280 section 4.2.1.6).
@@ -19,8 +20,7 @@ extension SubjectAlternativeName {
 
     /// The name by which clients know a host: an IP address or a DNS name, whichever `host` is; nil for what can stand in no certificate.
     package init?(host: String) {
-        var address = in6_addr()
-        if inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1 {
+        if IPAddress(host) != nil {
             self = .ip(host)
         } else {
             guard Self.isDNSName(host) else { return nil }

@@ -27,7 +27,7 @@ struct UserKey: Encodable {
         accessKeyId = id
         active = status == "Active"
         self.createdAt = createdAt
-        let created = UTCTime(rfc3339: createdAt).map { $0.millisecondsSince1970 / 1_000 } ?? WallClock.seconds
+        let created = UTCTime(rfc3339: createdAt)?.secondsSince1970 ?? WallClock.seconds
         ageDays = max(0, WallClock.seconds - created) / 86_400
     }
 
