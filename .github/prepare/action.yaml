@@ -12,11 +12,11 @@ runs:
       run: |
         setting=/proc/sys/kernel/apparmor_restrict_unprivileged_userns
         [[ ! -e "$setting" ]] || echo 0 >"$setting"
-    # The image has no package lists, which tests need to download programs.
-    - name: Update the package lists
+    # The image has no package lists, which tests need to download programs. tar needs xz for the samples of releases.
+    - name: Update the package lists, and install xz
       shell: bash
-      run: apt-get update -q
-    - name: Cache the executables of earlier releases
+      run: apt-get update -q && apt-get install -q --yes xz-utils
+    - name: Cache the executables of the last release
       uses: actions/cache@v5
       with:
         path: .conclave/previous

@@ -1,4 +1,4 @@
-# Runs the quick tests and a slice of the slow ones for every change, and all tests each night. A tag such as v0.13.0 runs both and publishes a release: see docs/develop/release.md.
+# Runs the quick tests and a slice of the slow ones for every change, and all tests each night. A tag such as v0.14.0 runs both and publishes a release: see docs/develop/release.md.
 name: CI
 
 on:
@@ -39,7 +39,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # Earlier releases are built from their commits.
+          # The last release is built from its commit.
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/prepare
@@ -56,9 +56,9 @@ jobs:
           name: ${{ matrix.architecture }}
           path: dist
           if-no-files-found: error
-      # These come after the upload, so that no third party's action and no dependency of an earlier release runs before the packages are made.
-      - name: Build the earlier releases, for the tests of upgrades
-        run: for release in "" --0.8 --0.9 --0.10 --0.11 --last; do ./Cluster/previous ${release:+"$release"} --build; done
+      # These come after the upload, so that no third party's action and no dependency of the last release runs before the packages are made.
+      - name: Build the last release, for the tests of upgrades
+        run: ./Cluster/previous --build
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none

@@ -57,7 +57,7 @@ class Conclave:
         stack.callback(network.remove)
         self.cluster = Cluster(
             folder, "", Program(program or Path(executable())), network, stack, images=False, throttles=False, true_clocks=True,
-            options=[*options, *([] if has_trail else without_trail(program))])
+            options=[*options, *([] if has_trail else without_trail())])
         self.cluster.start(NODES, lambda words: None)
         told = json.loads(self.cluster.clients_file.read_text())
         self._signer = Signer(told["access_key_id"], told["secret_access_key"], told["region"])

@@ -121,7 +121,7 @@ def single_node(
     place: Path, loops: int, *options: str, binary: str | None = None, has_trail: bool = False
 ) -> Iterator[Node]:
     """Runs one node, by default without an audit trail."""
-    settings = ["--event-loops", str(loops), *options, *([] if has_trail else without_trail(binary))]
+    settings = ["--event-loops", str(loops), *options, *([] if has_trail else without_trail())]
     node = Node(place, options=settings, log_level="info", binary=binary)
     try:
         node.init()

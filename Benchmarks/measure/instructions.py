@@ -42,7 +42,7 @@ RATIO_MAX = 1.02
 class CountedNode:
     """A node under valgrind, and its client."""
 
-    def __init__(self, node: Node, tool: Valgrind, uses_role: bool) -> None:
+    def __init__(self, node: Node, tool: Valgrind) -> None:
         """Fills the running node, and then restarts it under valgrind."""
         self._node = node
         self._report = node.directory / "valgrind.log"
@@ -54,8 +54,7 @@ class CountedNode:
         # The day's first read of a secret also writes its access date, and DescribeSecret waits for that.
         load_all(node, "GetSecretValue", [{"SecretId": secret_name(number)} for number in range(SECRETS)])
         node.client().describe_secret(SecretId=secret_name(0))
-        if uses_role:
-            self._assume_role()
+        self._assume_role()
         node.stop()
         tool.start(node, self._report, wait=False)
         self._connections: list[Connection] = []
@@ -121,9 +120,8 @@ def measure_instructions(
     instructions: Path | None,
     rounds: int,
     beside: Path | None = None,
-    is_first_release: bool = False,
 ) -> None:
-    """Compares with `instructions`, or else with `beside`. The first release has neither roles nor an audit trail."""
+    """Compares with `instructions`, or else with `beside`."""
     other = instructions or beside
     assert other, "options.py requires one of the two"
     version = subprocess.check_output([other, "--version"], text=True).strip()
@@ -138,8 +136,8 @@ def measure_instructions(
     with ExitStack() as stack:
         for number, program in enumerate([executable(), str(other)]):
             binary = tool.prepare(program, number)
-            running = single_node(place / f"node-{number}", 1, binary=binary, has_trail=not is_first_release)
-            nodes.append(CountedNode(stack.enter_context(running), tool, uses_role=not is_first_release))
+            running = single_node(place / f"node-{number}", 1, binary=binary, has_trail=True)
+            nodes.append(CountedNode(stack.enter_context(running), tool))
         for node in nodes:
             node.connect(stack)
         for operation in OPERATIONS:

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Callable, Iterable, List, Protocol, Sequence
 
-from support.node import executable, plain_environment
+from support.node import plain_environment
 from support.signing import SignedRequest
 from support.wire import Closed, Connection
 
@@ -33,10 +33,9 @@ RESTART_SECONDS = 120
 QUIET_CORES = 0.2
 
 
-def without_trail(program: str | Path | None = None) -> list[str]:
-    """Options of a node. The fleet and `--audit` measure the trail; the other rows leave it out. Early releases have no setting."""
-    offered = subprocess.run([program or executable(), "serve", "--help"], capture_output=True, text=True, check=True).stdout
-    return ["--audit", "false"] if "--audit " in offered else []
+def without_trail() -> list[str]:
+    """Options of a node. The fleet and `--audit` measure the trail; the other rows leave it out."""
+    return ["--audit", "false"]
 
 
 def value() -> str:

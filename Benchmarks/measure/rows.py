@@ -66,7 +66,6 @@ GROUPS = [
     Group("--cluster", "three nodes"),
     Group("--costs", "what requests and idle nodes cost, with floors and goals if --beside is given; needs root"),
     Group("--single", "one node"),
-    Group("--previous", "beside the first release"),
     Group("--regions", "replicas in another region"),
     Group("--standby", "a standby rule"),
     Group("--audit", "the audit trail"),
@@ -148,8 +147,6 @@ ROWS = [
     Row("parameters", "parameters beside secrets", "features.measure_parameters",
         "--single", {"rounds": 6, "seconds": 1, "loops": LOOPS}),
 
-    Row("previous", "processor time and instructions of a read and a write", "releases.measure_first_release",
-        "--previous", {"rounds": 10, "seconds": 3, "loops": LOOPS}),
     Row("instructions", "instructions of a read and a write under valgrind", "instructions.measure_instructions",
         "", {"instructions": None, "beside": None, "rounds": 3}),
     Row("regions", "the lag and the cost of replicas", "regions.measure_regions",

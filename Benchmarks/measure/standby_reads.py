@@ -23,7 +23,7 @@ class Standby:
 
     def __init__(self, place: Path, stack: ExitStack, binary: str | None) -> None:
         place.mkdir()
-        options = ("--event-loops", "1", *without_trail(binary))
+        options = ("--event-loops", "1", *without_trail())
         regions = Regions(place, options=options, home_binary=binary, away_binary=binary)
         stack.callback(regions.end)
         home, away = regions.nodes

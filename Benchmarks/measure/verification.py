@@ -9,13 +9,10 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from harness.program import read_status
 from harness.state_file import PAGE_BYTES
 from support.cluster import Cluster
-from support.node import REPOSITORY, Node, executable
+from support.node import Node
 from support.operator import conclave
-from support.release import LEVEL
-from support.waiting import wait_for
 
 from .load import create_secrets, without_trail
 from .table import Table, say
@@ -42,23 +39,13 @@ def timed_start(node: Node, *others: Node) -> tuple[float, float]:
 
 
 def measure_verification(table: Table, place: Path, *, sizes: list[int]) -> None:
-    """Stores the secrets with release 0.9.0, to also measure the first start, which adds the checksums."""
-    old = subprocess.run(
-        [REPOSITORY / "Cluster/previous", "--0.9", "--build"], capture_output=True, text=True, check=True
-    ).stdout.strip()
     for size in sizes:
         what = f"{size:,} secrets"
-        cluster = Cluster(place / f"verification-{size}", binary=old, options=without_trail())
+        cluster = Cluster(place / f"verification-{size}", options=without_trail())
         say(f"verification of {what}")
         try:
             source = cluster.start(1).nodes[0]
             create_secrets(source, range(size))
-            assert source.stop() == 0
-            source.binary = cluster.binary = executable()
-            seconds, memory = timed_start(source)
-            table.add(f"{what}: first start after an upgrade, s", f"{seconds:.1f}")
-            table.add("… memory, MiB", f"{memory:.0f}", goal=f"< {MEMORY_MIB}", met=memory < MEMORY_MIB)
-            wait_for(lambda node=source: read_status(node.data)["level"] == LEVEL, SECONDS_MAX, "the upgrade to finish")
             measure_start(table, source, what)
             measure_repair(table, cluster, what)
         finally:

@@ -13,7 +13,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from support.node import REPOSITORY, executable, plain_environment
+from support.node import executable, plain_environment
 from support.wire import Connection
 
 from .clusters import FOLLOWER, LEADER, Conclave, Door
@@ -27,8 +27,6 @@ SETTLE_SECONDS = 0.02
 
 SPEEDUP_GOAL = 20
 SPEEDUP_FLOOR = 5
-# The static client's time for `secret get`, relative to that of release 0.9.0.
-CLIENT_RATIO_GOAL = 0.5
 
 
 def measure_watch(table: Table, place: Path, *, secrets: int, rounds: int) -> None:
@@ -146,25 +144,4 @@ def measure_get(table: Table, door: Door, rounds: int) -> None:
         f"{ratio:.1f}",
         goal=f">= {SPEEDUP_GOAL} (floor {SPEEDUP_FLOOR})",
         met=ratio >= SPEEDUP_GOAL,
-    )
-
-    client = Path(executable()).with_name("conclave-client")
-    if not client.exists():
-        say(f"the static client is left out: there is no {client}")
-        return
-    old = subprocess.check_output([REPOSITORY / "Cluster" / "previous", "--0.9", "--build"], text=True).strip()
-    turns = [
-        (run([str(client), "secret", "get", "read"]), run([old, "secret", "get", "read"]))
-        for _ in range(5 * rounds + 1)
-    ][1:]
-    assert all(ours[1] == theirs[1] for ours, theirs in turns), "the two releases print different values"
-    our_time, their_time = (statistics.median(turn[side][0] for turn in turns) for side in (0, 1))
-    ratio = our_time / their_time
-    table.add(
-        "`conclave-client secret get`, whole process, ms",
-        f"{our_time:.1f}",
-        f"release 0.9.0: {their_time:.1f}",
-        f"{ratio:.2f}",
-        goal=f"<= {CLIENT_RATIO_GOAL}",
-        met=ratio <= CLIENT_RATIO_GOAL,
     )

@@ -69,12 +69,11 @@ def arguments() -> argparse.Namespace:
         parser.error("--nodes is 1 to 9, --seconds and --rate are positive")
     if not 1 <= options.regions <= len(REGIONS) or (options.regions > 1 and options.previous):
         parser.error("--regions is 1 or 2, and 1 with --previous")
-    if options.audit and (options.regions > 1 or options.previous):
-        parser.error("--audit is for one region, and not with --previous")
-    if options.audit is None and options.regions == 1 and not options.previous:
+    if options.audit and options.regions > 1:
+        parser.error("--audit is for one region")
+    if options.audit is None and options.regions == 1:
         options.audit = True
-    # Early releases do not know the setting, and keep no trail unasked.
-    options.is_trail_off = options.audit is False and not options.previous
+    options.is_trail_off = options.audit is False
     return options
 
 
@@ -175,8 +174,8 @@ class ChaosRun:
         judge = HealthJudge()
         stack.callback(judge.stop)
         application = None if place.abilities.judge_all_clears else Application(clusters[0], judge)
-        # The release before has neither watchers nor parameters, and parameters have no replicas.
-        is_plain = options.regions == 1 and not options.previous
+        # Parameters have no replicas.
+        is_plain = options.regions == 1
         workers = Workers(
             place.folder, [cluster.clients_file for cluster in clusters], WORKERS, THREADS, options.rate, options.seed,
             watchers=is_plain and not options.no_watchers, parameters=is_plain)

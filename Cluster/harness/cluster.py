@@ -188,7 +188,6 @@ class Cluster(NodeGroup[Node]):
         return list(self.nodes.values())
 
     def level(self) -> int:
-        """0 as long as it is that of the first release."""
         status: Status = wait_for(self.status, HEALTH_SECONDS, "the cluster's status")
         return status.level or 0
 

@@ -42,8 +42,8 @@ class LongPause(Pause):
         return f"SIGSTOP to {self._node}, and a write into its socket"
 
     def end(self) -> None:
-        # The schedule may end a fault early, and earlier releases have no deadline.
-        if time.monotonic() - self._sent_at > DEADLINE_SECONDS + SENDING_SECONDS and self.cluster.previous is None:
+        # The schedule may end a fault early.
+        if time.monotonic() - self._sent_at > DEADLINE_SECONDS + SENDING_SECONDS:
             self._is_overwritten = self._put(self.rng.choice(self._others), "later").kind == "ok"
         super().end()
 

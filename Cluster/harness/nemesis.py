@@ -213,7 +213,7 @@ class ClockLeap(Fault):
 
     @classmethod
     def hindrance(cls, abilities: Abilities) -> str:
-        return abilities.move_clock or ("" if abilities.change_release else "a node of the release before trusts its own clock")
+        return abilities.move_clock
 
     def begin(self) -> str:
         # Past the deletions; past the renewal of certificates; past their end and the audit trail's retention; past the authority's end.

@@ -42,10 +42,6 @@ class RotateKeys(Fault):
     weight = 3
     hold = (0, 0)
 
-    @classmethod
-    def hindrance(cls, abilities: Abilities) -> str:
-        return "" if abilities.change_release else "the upgrade is held"
-
     def begin(self) -> str:
         self.cluster.run_on_any_node(self.cluster.program.rotate_keys)
         return "new keys are asked for"
@@ -211,10 +207,6 @@ class Destroy(Membership):
     name = "destroy"
     weight = 1
     nodes_min = 3
-
-    @classmethod
-    def hindrance(cls, abilities: Abilities) -> str:
-        return "" if abilities.change_release else "no audit trail is copied while the upgrade is held"
 
     def begin(self) -> str:
         nodes = list(self.cluster.nodes.values())

@@ -52,7 +52,7 @@ class Status:
     leader: Optional[int]
     health: str
     members: list[Member] = field(default_factory=list)
-    # What the programs of all members have in common; None from a node of the first release.
+    # What the programs of all members have in common.
     level: Optional[int] = None
     is_rotating_keys: bool = False
     # The highest level that any member supports.

@@ -24,10 +24,6 @@ class DamageState(Fault):
     is_alone = True
     nodes_min = 3
 
-    @classmethod
-    def hindrance(cls, abilities: Abilities) -> str:
-        return "" if abilities.change_release else "an earlier release does not verify its state"
-
     def begin(self) -> str:
         node = self.one()[0]
         is_killed = self.rng.random() < 0.5

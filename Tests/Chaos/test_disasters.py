@@ -1,9 +1,7 @@
-"""The scripts and expected failures of ./Cluster/chaos --disasters."""
+"""The scripts and seeds of ./Cluster/chaos --disasters."""
 
 from __future__ import annotations
 
-import os
-import re
 import subprocess
 from itertools import product
 from pathlib import Path
@@ -12,10 +10,9 @@ import pytest
 
 from harness.disasters.__main__ import parse_arguments
 from harness.disasters.coverage import Coverage
-from harness.disasters.expected import KNOWN_FAULTS, Expectations
 from harness.disasters.generator import generate
 from harness.disasters.guard_scripts import STATES
-from harness.disasters.ledger.records import ACCESS, VALUE, Check, Fact, Violation
+from harness.disasters.ledger.records import ACCESS, VALUE, Fact
 from harness.disasters.plans import named_losses
 from harness.disasters.script import GRAMMAR, OPTIONS, Script
 from harness.program import REPOSITORY
@@ -29,12 +26,10 @@ SCRIPTS = sorted(Path(__file__).with_name("disasters").glob("*.steps"))
 SHORT_SEED, SHORT_STEPS = 2479, 6
 
 
-def run_disasters(*options, tolerates=None, **environment):
-    """A failed run fails the test, unless its output has the text `tolerates`."""
+def run_disasters(*options):
     require_sandbox()
     with subprocess.Popen(
         [REPOSITORY / "Cluster/chaos", "--disasters", *map(str, options)],
-        env={**os.environ, **environment},
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
@@ -44,7 +39,7 @@ def run_disasters(*options, tolerates=None, **environment):
         finally:
             # SIGKILL would leave the database and the runners behind.
             run.terminate()
-    assert run.returncode == 0 or tolerates and tolerates in output, output
+    assert run.returncode == 0, output
     return output
 
 
@@ -62,72 +57,13 @@ def test_short_seed_recovers_from_a_lost_primary(tmp_path):
 @pytest.mark.parametrize("script", SCRIPTS, ids=lambda script: script.stem)
 def test_script_passes(script):
     output = run_disasters("--replay", script)
-    assert "Expected failure" not in output and "Ended early" not in output, output
-
-
-@LONG
-@pytest.mark.old_fault
-@pytest.mark.parametrize(("release", "fault"), [(key, name) for key, faults in KNOWN_FAULTS.items() for name in faults])
-def test_script_shows_its_fault_in_its_release(release, fault):
-    executable = previous_executable({"0.10.0": "--0.10", "0.11.0": "--0.11", "0.12.0": "--last"}[release])
-    (script,) = (script for script in SCRIPTS if script.stem == fault)
-    missed = f"the expected failure {fault} did not occur"
-    # Some faults need a copy to win a race with its original, which it usually does.
-    for _ in range(3):
-        output = run_disasters("--replay", script, tolerates=missed, CONCLAVE_BINARY=str(executable))
-        if missed not in output:
-            break
-    assert f"Expected failure {fault}:" in output, output
+    assert "Ended early" not in output, output
 
 
 @LONG
 @pytest.mark.parametrize("role", ["primary", "standby"])
-def test_region_of_the_last_release_causes_only_its_known_faults(role):
-    run_disasters("--seed", SHORT_SEED, "--previous", previous_executable("--last"), "--previous-in", role)
-
-
-@LONG
-@pytest.mark.parametrize("role", ["primary", "standby"])
-def test_region_of_0_11_0_causes_only_its_known_faults(role):
-    run_disasters("--seed", SHORT_SEED, "--previous", previous_executable("--0.11"), "--previous-in", role)
-
-
-@LONG
-@pytest.mark.parametrize("role", ["primary", "standby"])
-def test_region_of_0_10_0_causes_only_its_known_faults(role):
-    run_disasters("--seed", SHORT_SEED, "--previous", previous_executable("--0.10"), "--previous-in", role)
-
-
-def test_every_known_fault_has_a_valid_script():
-    valid = {script.stem for script in SCRIPTS if Script.parse(script.read_text()).steps}
-    assert all(valid >= faults.keys() for faults in KNOWN_FAULTS.values())
-
-
-@pytest.mark.parametrize(
-    ("release", "check", "cause"),
-    [("0.11.0", Check.VALUE_REVERTED, "revert"), ("0.12.0", Check.MAJORITY_DISMISSED, "recover")],
-)
-def test_fault_of_a_later_release_excuses_nothing_beside_this_build(release, check, cause):
-    violation = Violation(check, "item", "details", frozenset({cause}))
-    assert Expectations({"a": release, "b": release}).name_of(violation)
-    assert not Expectations({"a": "0.13.0", "b": release}).name_of(violation)
-
-
-@pytest.mark.parametrize("release", KNOWN_FAULTS)
-def test_expected_failure_needs_its_cause_or_details(release):
-    assert not any(Expectations({"a": release}).name_of(Violation(check, "item", "details")) for check in Check)
-
-
-@pytest.mark.parametrize("old_regions", ["", "a", "b", "ab"])
-@pytest.mark.parametrize("culprit", ["", "a", "a-successor-2"])
-def test_fault_is_expected_only_where_its_release_may_be_the_cause(old_regions, culprit):
-    name = "stalled-node-applies-abandoned-write"
-    violation = Violation(Check.LATE_EFFECT, "item", "details", frozenset({"stall"}), culprit)
-    expected = Expectations({region: "0.10.0" if region in old_regions else "0.11.0" for region in "ab"})
-    is_excused = "a" in old_regions if culprit else old_regions
-    assert expected.name_of(violation) == (name if is_excused else None)
-    assert expected.is_missing(name, []) == (old_regions == "ab")
-    assert not expected.is_missing(name, [violation])
+def test_short_seed_passes_with_a_region_of_the_last_release(role):
+    run_disasters("--seed", SHORT_SEED, "--previous", previous_executable(), "--previous-in", role)
 
 
 @pytest.mark.parametrize(
@@ -176,11 +112,6 @@ def test_seeds_draw_each_guarded_command_with_and_without_confirmation_and_then_
     assert drawn == set(product(STATES, ("no", "yes")))
 
 
-def test_short_seed_draws_no_guarded_command():
-    # Earlier releases also run this seed, and would skip such a command.
-    assert STATES.keys().isdisjoint(step.name for step in generate(SHORT_SEED, 50).steps)
-
-
 def test_seeds_restore_no_moment_of_an_earlier_pairing():
     for seed in range(300):
         moments = {"start", "latest"}
@@ -191,14 +122,6 @@ def test_seeds_restore_no_moment_of_an_earlier_pairing():
                 moments.add(step.target)
             elif step.name in ("restore", "practice", "undo"):
                 assert step.target in moments, seed
-
-
-def test_manual_names_seeds_that_draw_the_steps_of_their_faults():
-    rows = re.findall(
-        r"`--seed (\d+) --steps (\d+)` \| `([a-z]+)`", (REPOSITORY / "docs/develop/disasters.md").read_text()
-    )
-    assert len(rows) == 6
-    assert all(name in {step.name for step in generate(int(seed), int(count)).steps} for seed, count, name in rows)
 
 
 @pytest.mark.parametrize(

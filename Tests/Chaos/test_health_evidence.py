@@ -17,7 +17,6 @@ from support.findings import warnings
 from support.marks import LONG
 from support.node import START_SECONDS
 from support.operator import conclave, refusal
-from support.release import previous_executable
 from support.waiting import wait_for
 
 # Longer than a passed read barrier counts.
@@ -28,7 +27,7 @@ EVIDENCE_SECONDS = 7
 def start(tmp_path):
     with ExitStack() as stack:
 
-        def start_cluster(previous: Program | None = None) -> Cluster:
+        def start_cluster() -> Cluster:
             network = LoopbackNetwork()
             stack.callback(network.remove)
             program = Program(Path(executable()))
@@ -41,7 +40,6 @@ def start(tmp_path):
                 images=False,
                 throttles=False,
                 true_clocks=True,
-                previous=previous,
             )
             cluster.start(3, print)
             return cluster
@@ -56,7 +54,7 @@ def block_dialing(cluster: Cluster, node) -> None:
 def problems(node) -> list[tuple[str, str]]:
     found = warnings(node)
     assert not any("remove" in finding["advice"] for finding in found), found
-    return [(finding["code"], finding["subject"]) for finding in found if finding["code"] != "upgrade-held"]
+    return [(finding["code"], finding["subject"]) for finding in found]
 
 
 def assert_removal_is_refused(asked, removed: int, broken: int) -> None:
@@ -115,20 +113,6 @@ def test_followers_that_could_not_elect_a_leader_make_the_cluster_degraded(start
     wait_for(lambda: read_status(leader.data)["health"] == "degraded", 30, "a degraded cluster")
     assert problems(leader) == [("node-cannot-connect", str(one))]
     assert all(node.is_healthy for node in cluster.all_nodes())
-
-
-@LONG
-def test_node_of_0_11_counts_only_while_it_connects_to_its_leader(start):
-    cluster = start(Program(Path(previous_executable("--0.11"))))
-    _, new, old = cluster.all_nodes()
-    wait_for(lambda: read_status(new.data)["health"] == "healthy", START_SECONDS, "a healthy cluster")
-    assert read_status(new.data)["tolerated_losses"] == 1
-    block_dialing(cluster, old)
-    wait_for(lambda: "node-unreachable" in old.log.read_text(), START_SECONDS, "the old node to blame the others")
-    status = read_status(new.data)
-    assert (status["health"], status["tolerated_losses"]) == ("degraded", 0)
-    assert_removal_is_refused(new, removed=1, broken=3)
-    assert problems(new) == [("node-cannot-connect", "node 3")]
 
 
 @LONG

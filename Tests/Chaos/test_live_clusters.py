@@ -62,10 +62,5 @@ def test_guarantees_hold_when_nodes_are_destroyed() -> None:
 
 
 @LONG
-@pytest.mark.parametrize(
-    "release",
-    [(), ("--0.9",), ("--0.10",), ("--0.11",), ("--last",)],
-    ids=["first release", "0.9.0", "0.10.0", "0.11.0", "last release"],
-)
-def test_guarantees_hold_with_nodes_of_an_earlier_release(release: tuple[str, ...]) -> None:
-    chaos("--previous", previous_executable(*release), "--nemeses", "release,kill,partition,transfer,membership")
+def test_guarantees_hold_with_nodes_of_the_last_release() -> None:
+    chaos("--previous", previous_executable(), "--nemeses", "release,kill,partition,transfer,membership")

@@ -8,6 +8,7 @@ import fcntl
 import itertools
 import os
 import shutil
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, Callable, Iterator, Union
 
@@ -17,6 +18,7 @@ from support.cluster import Cluster, Crashes
 from support.marks import IS_LONG, shard_of_name
 from support.node import MARKER, Node, new_name, new_token, new_value
 from support.programs import programs_folder
+from support.stored_cases import StoredCase, open_case
 
 # The folder of the node that outlives a file.
 SHARED = "session-node"
@@ -69,6 +71,13 @@ def node(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
         assert status == 0, f"SIGTERM must end the node with status 0, not {status}:\n{one.log_tail()}"
     for path in directory.rglob("*"):
         assert not path.is_file() or MARKER.encode() not in path.read_bytes(), f"a secret value is in {path}"
+
+
+@pytest.fixture
+def stored_case(tmp_path: Path) -> Iterator[Callable[[str], StoredCase]]:
+    """Opens a case of `releases/cases` by its name. Its nodes are gone after the test."""
+    with ExitStack() as stack:
+        yield lambda name: stack.enter_context(open_case(name, tmp_path / name))
 
 
 @pytest.fixture

@@ -3,7 +3,6 @@ from __future__ import annotations
 
 import json
 import subprocess
-import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -11,11 +10,10 @@ from harness.network import free_ports
 from harness.program import Refused
 
 from support.cluster import Cluster
-from support.findings import WATCHED, wait_for_finding
+from support.findings import wait_for_finding
 from support.hosts import can_change_hosts, with_hosts
 from support.marks import LONG
-from support.node import START_SECONDS, Node, executable, plain_environment
-from support.release import previous_executable
+from support.node import START_SECONDS, Node, plain_environment
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel")
@@ -190,32 +188,21 @@ def test_a_removal_that_would_cost_the_majority_is_refused(cluster):
 
 
 @LONG
-def test_a_removed_node_that_still_votes_starts_and_leaves_after_the_dead_one(tmp_path):
-    """An earlier release accepts the removal of the healthy node."""
-    cluster = Cluster(tmp_path, binary=previous_executable("--0.9"), options=WATCHED).start()
-    try:
-        stays, (leaving, dead) = cluster.leader_and_others()
-        leaving_id, dead_id = (cluster.number(node) for node in (leaving, dead))
-        dead.kill()
-        # The leader counts a node as reachable for one election timeout, and does not show when that ends.
-        time.sleep(2)
-        with pytest.raises(Refused, match="counts as a voter"):
-            cluster.program.remove(stays.data, leaving_id)
-        for node in (stays, leaving):
-            node.kill()
-            node.binary = executable()
-            node.start(same_port=True, wait=False)
-        wait_for_finding(stays, "node-leaving", f"node {leaving_id}")
-        assert leaving.is_running and not (leaving.data / "address").exists()
-
-        cluster.program.remove(stays.data, dead_id)
-        assert leaving.process.wait(START_SECONDS) == 0
-        stays.client().create_secret(Name="written")
-        assert stays.stop() == 0
-        leaving.start(same_port=True, wait=False)
-        assert leaving.process.wait(START_SECONDS) == 1 and "cannot come back" in leaving.log_tail(1)
-    finally:
-        cluster.end()
+def test_a_removed_node_that_still_votes_starts_and_leaves_after_the_dead_one(stored_case):
+    """Release 0.9.0 has accepted the removal of the healthy node."""
+    case = stored_case("leaving-node")
+    stays, leaving, _ = case.nodes
+    leaving_id, dead_id = case.recorded["leaving_id"], case.recorded["dead_id"]
+    cluster = case.start_cluster(stays, leaving)
+    wait_for_finding(stays, "node-leaving", f"node {leaving_id}")
+    assert leaving.is_running and not (leaving.data / "address").exists()
+    cluster.program.remove(stays.data, dead_id)
+    assert leaving.process.wait(START_SECONDS) == 0
+    stays.wait_until_serving()
+    stays.client().create_secret(Name="written")
+    assert stays.stop() == 0
+    leaving.start(wait=False)
+    assert leaving.process.wait(START_SECONDS) == 1 and "cannot come back" in leaving.log_tail(1)
 
 
 @LONG

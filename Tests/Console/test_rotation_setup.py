@@ -16,7 +16,7 @@ from support.databases import PostgreSQL, running_database
 from support.functions import Invocation, call, command, make_role, register, rotation
 from support.identities import document
 from support.marks import LONG
-from support.node import new_name, new_token, new_value
+from support.node import new_name, new_value
 from support.runner import running_runner
 from support.waiting import wait_for
 
@@ -285,15 +285,6 @@ def test_refused_value_is_not_offered_a_random_one(window, sm, name):
     expect(console.active_area.get_by_role("button")).to_have_text(["Show the plan", "Cancel"])
     expect(console.control("New values", "combobox")).to_be_hidden()
     check_accessibility(console, "setup-refused")
-
-
-def test_older_runner_makes_the_dialog_ask_for_the_upgrade(window, fresh_node, database):
-    fresh_node.client().create_secret(Name="db", SecretString=url_of(database.login("shop")))
-    call(fresh_node, "ReceiveInvocations", ReceiptId=new_token(), Runner="elderly")
-    console = window(fresh_node)
-    open_dialog(console, "db")
-    console.assert_text("Finish the upgrade first.", "elderly")
-    expect(console.control("Save and rotate")).to_have_count(0)
 
 
 def test_rollback_is_confirmed_and_a_refused_login_is_never_green(console, node, sm, name, database, runner):

@@ -31,7 +31,7 @@ def package(files: Path) -> Path:
 
 @pytest.fixture(scope="session")
 def released_packages(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The folder with the packages of release 0.11.0."""
+    """The folder with the packages of the last release."""
     return build_released_packages(tmp_path_factory.mktemp("released"))
 
 

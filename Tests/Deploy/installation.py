@@ -12,8 +12,6 @@ from support.release import previous_executable
 from support.waiting import wait_for
 
 START_SECONDS = 30
-# The commit of 0.11.0, the last release whose `setup` made the service depend on the backup's share.
-RELEASE_0_11 = "0b11a56"
 MANUAL_SETUP = "docs/reference/manual-setup.md"
 PRODUCTION = "docs/run/production.md"
 
@@ -36,22 +34,27 @@ def wait_until_serving(machine: Machine) -> None:
         ) from error
 
 
+def released_commit() -> str:
+    """./Cluster/previous keeps the executable in a folder that is named after its commit."""
+    return Path(previous_executable()).parent.name
+
+
 def released_file(path: str) -> str:
-    """Returns a file of release 0.11.0."""
-    return run("git", "-C", REPOSITORY, "show", f"{RELEASE_0_11}:{path}").stdout
+    """Returns a file of the last release."""
+    return run("git", "-C", REPOSITORY, "show", f"{released_commit()}:{path}").stdout
 
 
 def build_released_packages(folder: Path) -> Path:
-    """Builds the packages of release 0.11.0 into `folder`, from its executables and its own packaging. The manual
+    """Builds the packages of the last release into `folder`, from its executables and its own packaging. The manual
     pages and completions are empty.
     """
-    executable = Path(previous_executable("--0.11"))
+    executable = Path(previous_executable())
     tree = folder / "tree"
     tree.mkdir(parents=True)
     run(
         "sh",
         "-ec",
-        f'git -C "$0" archive {RELEASE_0_11}:Deploy debian conclave.yaml runner.env | tar -x',
+        f'git -C "$0" archive {released_commit()}:Deploy debian conclave.yaml runner.env | tar -x',
         REPOSITORY,
         cwd=tree,
     )

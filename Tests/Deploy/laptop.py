@@ -61,7 +61,7 @@ class Laptop:
         return output
 
     def new_user(self, name: str, rights: str) -> tuple[str, str]:
-        """Creates a user with a grant, and returns its access key. Unlike `access key`, this works with 0.11.0."""
+        """Creates a user with a grant, and returns its access key."""
         options = f"--endpoint-url $AWS_ENDPOINT_URL --user-name {name}"
         self.run(f"aws iam create-user {options}; conclave access grant --user {name} {rights}")
         key = json.loads(self.run(f"aws iam create-access-key {options}"))["AccessKey"]

@@ -1,4 +1,4 @@
-"""Builds the production guide's cluster with release 0.11.0, and keeps it running while an application reads."""
+"""Builds the production guide's cluster with the last release, and upgrades and repairs it while an application reads."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from typing import Callable
 import pytest
 
 from emergencies import FIRST, NEED_TWO_REGIONS, PAGE, PROCEDURES, SECOND, THIRD, Cluster
-from guide import BALANCER, NODES, RUNNER, Site, empty_site, follow_numbered_steps, join, steps, token_in
+from guide import NODES, RUNNER, Site, empty_site, follow_numbered_steps, join, steps, token_in
 from installation import PRODUCTION, released_file
 from laptop import Laptop, example_shop
 from machine import Machine, run
@@ -23,7 +23,6 @@ from support.transcripts import checks_transcripts
 
 pytestmark = pytest.mark.about("kernel", "runner", "seals", "backups")
 
-DROP_IN = "/etc/systemd/system/conclave.service.d/setup.conf"
 HEALTHY = "sudo conclave cluster status && echo is-healthy"
 
 
@@ -40,7 +39,7 @@ def share(tmp_path: Path) -> Iterator[FailingShare]:
 def cluster(
     make_machine: Callable[..., Machine], released_packages: Path, files: Path, share: FailingShare, tmp_path: Path
 ) -> Iterator[Cluster]:
-    """The cluster of the guide of release 0.11.0. The user `conclave` has another uid on the third node."""
+    """The cluster of the last release's guide. The user `conclave` has another uid on the third node."""
     (tmp_path / "guide.md").write_text(released_file(PRODUCTION))
     with empty_site(make_machine, released_packages, share.path, tmp_path) as site:
         site.shell(THIRD, "useradd --system other")
@@ -68,22 +67,14 @@ def upgrade(cluster: Cluster, host: str) -> str:
 
 def upgrade_while_the_share_fails(cluster: Cluster, share: FailingShare) -> None:
     site = cluster.site
-    site.shell(SECOND, f"sed -i '1i # Ours' /etc/conclave/conclave.yaml {DROP_IN}")
-    said = " ".join(upgrade(cluster, SECOND).split())
-    line = re.search(r"does not start while .* with the line (\S+), and run: (sudo systemctl daemon-reload)", said)
-    site.shell(SECOND, f"grep Ours {DROP_IN}; sed -i 's,^ReadWritePaths.*,{line[1]},' {DROP_IN}; {line[2]}")
-    site.wait_for_output(SECOND, HEALTHY, "is-healthy")
+    site.shell(SECOND, "sed -i '1i # Ours' /etc/conclave/conclave.yaml")
     share.fail(errno.EHOSTDOWN)
-    for host in (FIRST, THIRD):
+    for host in NODES:
         assert "Warning" not in upgrade(cluster, host)
         site.wait_for_output(host, HEALTHY, "is-healthy")
         assert site.shell(host, "systemctl show --property=ProtectSystem --value conclave") == "strict\n"
     share.heal()
     upgrade(cluster, RUNNER)
-
-    assert "not checked" in cluster.laptop.run("conclave status", check=False).splitlines()[0]
-    account = re.search(r"\b\d{12}\b", cluster.laptop.run("conclave whoami"))[0]
-    site.shell(FIRST, f"sudo conclave cluster account set {account}")
     assert "3 of 3 nodes answer" in cluster.laptop.run("conclave status", check=False).splitlines()[0]
 
 
@@ -137,10 +128,6 @@ def test_every_procedure_of_the_emergency_page_is_tried() -> None:
 @checks_transcripts("docs/run/emergencies.md#all-nodes-are-lost")
 def test_cluster_of_the_guide_survives_day_two(cluster: Cluster, share: FailingShare) -> None:
     site: Site = cluster.site
-    # The upgrade page asks for this first.
-    site.shell(
-        BALANCER, "sed -i '/^defaults/a option redispatch 1' /etc/haproxy/haproxy.cfg; systemctl restart haproxy"
-    )
     try:
         with cluster.shop.restarting():
             upgrade_while_the_share_fails(cluster, share)

@@ -110,36 +110,14 @@ def test_another_machine_joins_as_the_manual_says(make_machine: Callable[[], Mac
     )
 
 
-def previous_release_package(package: Path, folder: Path) -> Path:
-    """Rebuilds the package with the previous release's executable, which needs Swift's libraries and has no `check`
-    command.
-    """
-    old = previous_executable()
-    tree = folder / "old"
-    run("dpkg-deb", "--raw-extract", package, tree)
-    shutil.copy(old, tree / "usr/bin/conclave")
-    for library in re.findall(r"=> (\S*/swift/\S+)", run("ldd", old).stdout):
-        shutil.copy(library, tree / "usr/lib")
-    (unit,) = tree.glob("**/systemd/system/conclave.service")
-    unit.write_text(
-        re.sub("ExecStartPre=.*\n", "", unit.read_text()).replace(
-            "conclave.yaml\n", "conclave.yaml --seal-key-file %d/seal.key\n"
-        )
-    )
-    control = tree / "DEBIAN/control"
-    # That release links LMDB dynamically.
-    fields = control.read_text().replace("\nDepends: ", "\nDepends: liblmdb0, ")
-    control.write_text(re.sub("Version: .*", "Version: 0.1.0", fields))
-    run("dpkg-deb", "--root-owner-group", "-Zgzip", "-z1", "--build", tree, folder / "conclave_0.1.0.deb")
-    return folder / "conclave_0.1.0.deb"
-
-
 def test_an_upgrade_restarts_the_node_once_and_keeps_everything(
-    make_machine: Callable[[], Machine], package: Path, tmp_path: Path
+    make_machine: Callable[[], Machine], package: Path, released_packages: Path, tmp_path: Path
 ) -> None:
+    release = run(previous_executable(), "--version").stdout.split()[0]
+    (released,) = released_packages.glob("conclave_*.deb")
     machine = make_machine()
-    machine.install(previous_release_package(package, tmp_path))
-    recorded = unpack(FIXTURES / "0.1.0.tar.xz", tmp_path)
+    machine.install(released)
+    recorded = unpack(FIXTURES / f"{release}.tar.xz", tmp_path)
     shutil.copytree(tmp_path / "data", machine.root / DATA[1:], dirs_exist_ok=True)
     (machine.root / DATA[1:] / "seal.key").replace(machine.root / "etc/conclave/seal.key")
     machine.run("chown", "--recursive", "conclave:", DATA, "/etc/conclave/seal.key")
@@ -163,7 +141,7 @@ def test_an_upgrade_restarts_the_node_once_and_keeps_everything(
                 if "DeletedDate" not in secret["description"]
             }
 
-    assert nodes(machine)[0]["version"] == "0.1.0"
+    assert nodes(machine)[0]["version"] == release
     before = contents()
     assert before and before.items() <= recorded["contents"].items()
     machine.install(package)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import shutil
 import sys
 from pathlib import Path
 from typing import Callable
@@ -14,7 +13,6 @@ import pytest
 from installation import START_SECONDS, blocks, output_of
 from machine import ENVIRONMENT, Machine, run
 from support.node import executable
-from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel", "runner", "agent")
@@ -56,10 +54,6 @@ def wait_for_status(machine: Machine, unit: str, status: str) -> None:
     wait_for(lambda: status in show(machine, unit, "StatusText"), START_SECONDS, f"{unit}: {status}", every=0.2)
 
 
-def wait_for_log(machine: Machine, unit: str, text: str) -> None:
-    wait_for(lambda: text in output_of(machine, "journalctl", f"--unit={unit}"), START_SECONDS, text, every=0.2)
-
-
 def test_outage_and_seal_block_no_start_but_a_port_conflict_fails_it(machine: Machine) -> None:
     def conclave(*words: str) -> None:
         machine.run("sudo", "--user=conclave", "conclave", *words, "--data-dir=/var/lib/conclave")
@@ -80,18 +74,6 @@ def test_outage_and_seal_block_no_start_but_a_port_conflict_fails_it(machine: Ma
 
     machine.append("/etc/conclave/conclave.yaml", "ops-listen: 127.0.0.1:8443\n")
     assert machine.run("systemctl", "restart", "conclave", check=False).returncode != 0
-
-
-def test_units_start_an_executable_that_was_rolled_back(machine: Machine) -> None:
-    """Release 0.10.0 is the last that cannot report its readiness to systemd."""
-    shutil.copy(previous_executable("--0.10"), machine.root / "usr/bin/conclave")
-    files = "--data-dir /var/lib/conclave --seal-key-file /etc/conclave/seal.key"
-    initialize(machine, f"sudo -u conclave conclave operator init --region us-east-1 {files}")
-    for unit in ("conclave", "conclave-runner"):
-        machine.run("timeout", START_SECONDS, "systemctl", "start", unit)
-    for unit, line in (("conclave", "serving the Secrets Manager API"), ("conclave-runner", "running functions")):
-        wait_for_log(machine, unit, line)
-        assert output_of(machine, "readlink", f"/proc/{show(machine, unit, 'MainPID')}/exe") == "/usr/bin/conclave"
 
 
 def test_application_of_the_agents_page_starts_after_its_files_exist(machine: Machine) -> None:

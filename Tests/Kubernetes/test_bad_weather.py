@@ -152,16 +152,12 @@ class TestLosses:
 
 
 class TestAdoption:
-    previous = "--last"
-
     def test_chart_adopts_and_upgrades_a_plain_manifest_cluster_under_load(
         self, release: Release, tmp_path: Path
     ) -> None:
         """The adopted cluster runs the previous release, if that executable is available."""
         last = (
-            subprocess.run(
-                [REPOSITORY / "Cluster/previous", self.previous], capture_output=True, text=True
-            ).stdout.strip()
+            subprocess.run([REPOSITORY / "Cluster/previous"], capture_output=True, text=True).stdout.strip()
             or executable()
         )
         release.kubernetes.load_image(node_image(tmp_path, "conclave:last", Path(last)))
@@ -199,15 +195,3 @@ class TestAdoption:
         release.lose_volume("conclave-2")
         wait_for(lambda: release.wait_for_nodes(3) != nodes, SECONDS, "a new node")
         log_progress(f"from release {versions[0]} to {versions[1]}, with the same nodes, seal key and CA")
-
-
-class TestAdoptionOfRelease011(TestAdoption):
-    previous = "--0.11"
-
-
-class TestAdoptionOfRelease010(TestAdoption):
-    previous = "--0.10"
-
-
-class TestAdoptionOfRelease09(TestAdoption):
-    previous = "--0.9"

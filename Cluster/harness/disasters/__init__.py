@@ -18,5 +18,5 @@
 | `succession` | a returning original, and a copy that is resumed by mistake |
 | `settling` | the return to green regions |
 | `ledger` | the checks |
-| `expected`, `coverage` | the faults of releases, and which commands have met which faults |
+| `coverage` | which commands have met which faults |
 """

@@ -11,7 +11,6 @@ import sys
 import tempfile
 import textwrap
 import traceback
-from collections import defaultdict
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
@@ -50,7 +49,7 @@ def parse_arguments() -> tuple[argparse.Namespace, dict[str, Script]]:
     parser.add_argument("--keep", action="store_true")
     options = parser.parse_args()
     if options.previous and not options.previous.is_file():
-        parser.error(f"{options.previous}: no such executable; './Cluster/previous --last --build' prints its path")
+        parser.error(f"{options.previous}: no such executable; './Cluster/previous --build' prints its path")
     if options.previous_in and not options.previous:
         parser.error("--previous-in needs --previous")
     if not options.replay:
@@ -84,8 +83,6 @@ class Campaign:
             self._replay_command += f" --previous {shlex.quote(str(options.previous))} --previous-in {role}"
         self._coverage = Coverage()
         self._unfinished: list[str] = []
-        # By expected failure, the scripts that have shown it.
-        self._found: dict[str, list[str]] = defaultdict(list)
 
     def run(self, name: str, script: Script) -> int:
         state = Path(os.environ.get("CONCLAVE_STATE_DIR") or REPOSITORY / ".conclave").resolve()
@@ -119,23 +116,15 @@ class Campaign:
             traceback.print_exc()
             status = BROKEN
         self._coverage.add(run.world.coverage)
-        found = set(filter(None, map(run.expected.name_of, run.world.violations)))
-        for failure in found:
-            self._found[failure].append(name)
-        if status == PASSED and run.expected.is_missing(name, run.world.violations):
-            print(f"VIOLATION: the expected failure {name} did not occur, so its script tests nothing.")
-            return VIOLATED
-        if (SCRIPTS / f"{name}.steps").exists() and run.skipped_count and not run.unexpected:
+        if (SCRIPTS / f"{name}.steps").exists() and run.skipped_count and not run.world.violations:
             print("A checked-in script must not skip a step.")
             return BROKEN
-        return VIOLATED if run.unexpected else status
+        return VIOLATED if run.world.violations else status
 
     def print_summary(self) -> None:
         print(f"\n{self._coverage}")
         if self._unfinished:
             print(f"Ended early: {', '.join(self._unfinished)}")
-        for failure, names in sorted(self._found.items()):
-            print(f"Expected failure {failure}: {', '.join(names)}")
 
 
 def main() -> int:

@@ -77,7 +77,7 @@ class Operator:
         world, interrupt = self._world, int(step["interrupt"])
         restored = (site for site in world.production if site.has_majority and site.is_paused_by_restore())
         site = None if step["mode"] == "advised" else next(restored, None)
-        if site is None or (step["mode"] == "keep-restored" and not site.has_succession):
+        if site is None:
             self.recover(step)
             return None
         if step["mode"] == "keep-restored":
@@ -117,11 +117,7 @@ class Operator:
                 self._world.say(f"  {place}$ {' '.join(words)} {self._run_on_node(place, words[1:])}")
 
     def read_findings(self, sites: Collection[Site]) -> list[tuple[Site, Finding]]:
-        rows = [(site, finding) for site in sites if site.live_nodes for finding in site.findings()]
-        if all(site.has_succession for site in self._world.production):
-            return rows
-        # This finding's fix is the upgrade, which a run with release 0.10.0 never makes.
-        return [row for row in rows if row[1].code != "standby-key-policy-unenforced"]
+        return [(site, finding) for site in sites if site.live_nodes for finding in site.findings()]
 
     def fix(self, findings: list[tuple[Site, Finding]], interrupt: int = 0) -> None:
         world = self._world
@@ -137,8 +133,8 @@ class Operator:
         has_acted = False
         for site, finding in findings:
             place = self._place(site, finding)
-            # The operator's shell for a site has that site's connection. Older releases write ITS_ENDPOINT.
-            advice = finding.advice.replace(" --profile ITS_PROFILE", "").replace("ITS_ENDPOINT", place.node.endpoint)
+            # The operator's shell for a site has that site's connection.
+            advice = finding.advice.replace(" --profile ITS_PROFILE", "")
             commands = commands_in(advice)
             key = (
                 place,

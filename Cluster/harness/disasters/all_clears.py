@@ -30,7 +30,7 @@ def _restart_node(world: World, site: Site, node: SiteNode) -> None:
     if any(problems):
         causes = frozenset(site.backup_faults.keys() & {"jump"})
         details = f"{node} of {site}: {' '.join(filter(None, problems))}"
-        world.report([Violation(Check.GREEN_NODE_DOWN, site.name, details, causes)], site)
+        world.report([Violation(Check.GREEN_NODE_DOWN, site.name, details, causes)])
         raise CannotContinue(f"{site} does not recover from a restart")
 
 
@@ -39,17 +39,15 @@ def judge_blocked_node(world: World, site: Site, node: SiteNode) -> None:
     site.judge.await_verdicts()
     if site.is_healthy() and not node.is_superseded and (error := read_error(node)):
         details = f"`cluster status` of {site} counts {node}, where a read fails: {error}"
-        world.report([Violation(Check.HEALTHY_NODE_FAILS, site.name, details, frozenset(["block"]))], site)
-    world.report(check_removal_advice(site.name, [finding.advice for finding in site.findings()]), site)
+        world.report([Violation(Check.HEALTHY_NODE_FAILS, site.name, details, frozenset(["block"]))])
+    world.report(check_removal_advice(site.name, [finding.advice for finding in site.findings()]))
 
 
 def judge_green_regions(world: World) -> None:
     """The application's name may point at any settled region."""
     for site in world.production:
         if error := read_error(site.node):
-            world.report(
-                [Violation(Check.HEALTHY_NODE_FAILS, site.name, f"{site} is green, and answers: {error}")], site
-            )
+            world.report([Violation(Check.HEALTHY_NODE_FAILS, site.name, f"{site} is green, and answers: {error}")])
 
 
 def judge_one_name(world: World, workload: Workload) -> None:
@@ -80,7 +78,7 @@ def report_false_all_clears(world: World) -> None:
         while site.judge.violations:
             found = site.judge.violations.pop(0)
             causes = frozenset("block" for node in site.nodes if node.is_blocked and str(node) == found.node)
-            world.report([Violation(Check.HEALTHY_NODE_FAILS, site.name, f"in {site}, {found}", causes)], site)
+            world.report([Violation(Check.HEALTHY_NODE_FAILS, site.name, f"in {site}, {found}", causes)])
 
 
 def read_error(node: SiteNode) -> str:

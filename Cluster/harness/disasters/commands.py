@@ -123,7 +123,7 @@ def undo(world: World, step: Step) -> str:
         warns_of_clocks="clock" in result.stdout + result.stderr,
     )
     violations = list(check_undo(world.history, record))
-    world.report(violations, site)
+    world.report(violations)
     effects = dict(after.items() - before.state.items())
     if any(violation.check == Check.UNDO_REVERTED_PASSWORD for violation in violations):
         world.rotations.risks.add("undo")

@@ -47,8 +47,7 @@ def damage_node(world: World, step: Step) -> str:
     node.restart()
     serves = holds_within(TIMEOUT_SECONDS, lambda: not node.is_running or node.is_up) and node.is_running
     world.report(
-        check_damage(step.target, node.log_tail(1), is_verified=is_verified, has_sound_copy=has_peers, serves=serves),
-        site,
+        check_damage(step.target, node.log_tail(1), is_verified=is_verified, has_sound_copy=has_peers, serves=serves)
     )
     if not serves:
         node.kill()

@@ -94,7 +94,6 @@ class Faults:
         """Refuses the connections that one node opens, as a wrong firewall rule does. Others still reach it."""
         world = self._world
         site = world.serving(step.target)
-        world.require_latest_release(site)
         if len(site.live_nodes) < 3:
             raise NotApplicable(f"{site} has no spare node")
         node = site.select(step["node"])[0]
@@ -110,7 +109,6 @@ class Faults:
         """Sets all clocks of a region days ahead, as a bad time server does, and corrects them."""
         world = self._world
         site = world.serving(step.target)
-        world.require_latest_release(site)
         nodes, seconds = site.live_nodes, int(step["days"]) * DAY_SECONDS
         world.history.clock_errors[site.name].append(ClockError(time.time(), seconds, is_of_leader=True))
         site.backup_faults["jump"] = time.time()

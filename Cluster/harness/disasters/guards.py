@@ -16,13 +16,10 @@ from .world import GRACE_SECONDS, World, holds_within
 NOTICE_SECONDS = 20
 
 
-def require_pair(world: World, release: tuple[int, int] = (0, 13)) -> None:
-    """Skips the step unless there are two paired regions, which both run the same release from `release` on."""
+def require_pair(world: World) -> None:
+    """Skips the step unless there are two paired regions."""
     if len(world.production) != 2:
         raise NotApplicable("there are three regions")
-    world.require_latest_release(*world.production)
-    if world.primary.release < release:
-        raise NotApplicable("the regions run an earlier release")
     if world.is_unpaired or world.shared.refusing_regions:
         raise NotApplicable("the regions have not settled since a removal")
 
@@ -56,7 +53,7 @@ def run_as_typed(site: Site, *arguments: object) -> Result:
 
 def end_stand_in(world: World, step: Step) -> str:
     """Leaves the accounts, or removes the rule or the other region."""
-    require_pair(world, (0, 12))
+    require_pair(world)
     site = world.serving(step.target)
     (other,) = world.others(site)
     arguments = {

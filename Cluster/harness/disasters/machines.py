@@ -123,7 +123,7 @@ def _await_report(world: World, site: Site, lost: State, cause: str) -> None:
         return any(finding.severity == "critical" for finding in site.findings())
 
     if lost and not holds_within(FINDING_SECONDS, is_reported, every=1):
-        world.report(check_revert_reported(site.name, lost, world.observe(site).state, cause), site)
+        world.report(check_revert_reported(site.name, lost, world.observe(site).state, cause))
 
 
 def clone(world: World, workload: Workload, step: Step) -> None:
@@ -131,7 +131,6 @@ def clone(world: World, workload: Workload, step: Step) -> None:
     original = _imaged_site(world, step)
     if len(original.nodes) > 1:
         raise NotApplicable(f"{original} has several nodes")
-    world.require_latest_release(*world.production)
     world.require_green()
     world.discard_copy()
     known_series = original.series_in_backup()
@@ -177,7 +176,6 @@ def _check_original(world: World, workload: Workload, original: Site) -> None:
 
 def _imaged_site(world: World, step: Step) -> Site:
     site = world.serving(step.target)
-    world.require_latest_release(site)
     if not site.imaged_state:
         raise NotApplicable(f"{site} has no images")
     return site

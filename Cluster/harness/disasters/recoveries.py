@@ -44,7 +44,7 @@ def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interr
             world.say(f"  the cluster is reverted meanwhile: {results[-1].summary}")
             results.append(_with_functions(world, site, ["operator", "resume", *options, "--accept-data-loss"]))
     if results[-1].status:
-        world.report([Violation(Check.COMMAND_REFUSED, "resume", results[-1].summary)], site)
+        world.report([Violation(Check.COMMAND_REFUSED, "resume", results[-1].summary)])
     for result in results[1:]:
         world.coverage.command_ran("resume", result.status)
     for plan, row in ((result.json, row) for result in results for row in result.json.get("regions", [])):
@@ -56,7 +56,7 @@ def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interr
     if site.lost_by_revert and results[-1].status == 0 and site is world.primary:
         plans = [[r.json.get("newer_backup"), [row["lost"] for row in r.json.get("regions", [])]] for r in results]
         named = set(named_losses(plans))
-        world.report(check_revert_resumed(world.history, site.name, site.lost_by_revert, named, site.origin), site)
+        world.report(check_revert_resumed(world.history, site.name, site.lost_by_revert, named, site.origin))
     site.lost_by_revert = None
     return results[-1]
 
@@ -77,7 +77,7 @@ def _doubted_creations(plan: dict[str, Any], changes: list[dict[str, Any]]) -> f
 
 
 def resume_separately(world: World, site: Site, interrupt: int = 0) -> str:
-    """Follows release 0.10.0's emergency page, which must work unattended if the other regions have nothing newer."""
+    """Resumes with separate commands, which must work unattended if the other regions have nothing newer."""
     view = world.observe(site)
     others = [world.observe(other) for other in world.others(site) if other.has_majority]
     is_lossless = all(
@@ -89,7 +89,7 @@ def resume_separately(world: World, site: Site, interrupt: int = 0) -> str:
     results += [resume_region(world, site, other, interrupt) for other in world.others(site)]
     refusals = " ".join(result.summary for result in results if result.status)
     if refusals and is_lossless:
-        world.report([Violation(Check.COMMAND_REFUSED, "resume", refusals)], site)
+        world.report([Violation(Check.COMMAND_REFUSED, "resume", refusals)])
     return refusals
 
 

@@ -68,4 +68,4 @@ def _repeat(world: World, workload: Workload, former: Site, item: str, state: St
 
 def _require(world: World, former: Site, result: Result) -> None:
     if result.status:
-        world.report([Violation(Check.COMMAND_REFUSED, "rescue", f"in {former}: {result.summary}")], former)
+        world.report([Violation(Check.COMMAND_REFUSED, "rescue", f"in {former}: {result.summary}")])

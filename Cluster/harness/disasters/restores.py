@@ -175,4 +175,4 @@ def _check(
         has_copy_series=bool(world.series_of_copies() & site.series_in_backup()),
         warns_of_clocks="clock" in result.stdout + result.stderr,
     )
-    world.report(check_restore(world.history, record), site)
+    world.report(check_restore(world.history, record))

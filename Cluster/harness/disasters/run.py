@@ -19,16 +19,15 @@ from . import all_clears, commands, guards, machines, recoveries, restores, succ
 from .advice import Operator
 from .coverage import FAULTS
 from .damage import damage_backup, damage_node
-from .expected import Expectations
 from .faults import Faults
 from .ledger.records import Check, Violation
 from .replacement import replace_primary
 from .script import CannotContinue, NotApplicable, Script, Step
 from .settling import follow_until_served, settle
 from .setup import set_up
-from .site import Infrastructure, version_of
+from .site import Infrastructure
 from .workload import Workload
-from .world import REGIONS, World
+from .world import World
 
 # After these steps, the ledger reads every region.
 OBSERVED_STEPS = (
@@ -44,7 +43,6 @@ class Run:
     ) -> None:
         """`programs` has the executable of each region. `stack` ends all processes of the run."""
         self._script = script
-        self.expected = Expectations({name: version_of(programs[name].path) for name in REGIONS[: len(script.sizes)]})
         self._started = time.monotonic()
         self._transcript = stack.enter_context((folder / "transcript").open("w", buffering=1))
         self._reported_count = 0
@@ -63,10 +61,6 @@ class Run:
         self._workload = Workload(self.world)
         self._actions = _actions(self.world, self._workload)
 
-    @property
-    def unexpected(self) -> list[Violation]:
-        return [violation for violation in self.world.violations if not self.expected.name_of(violation)]
-
     def run(self) -> None:
         set_up(self.world, self._workload, self._script.sizes)
         try:
@@ -79,8 +73,8 @@ class Run:
         world = self.world
         self._say(str(step))
         self.started_count += 1
-        # Steps after the first unexpected violation are not needed to replay it.
-        executed = [] if self.unexpected else self.executed.steps
+        # Steps after the first violation are not needed to replay it.
+        executed = [] if world.violations else self.executed.steps
         executed.append(step)
         try:
             if remark := self._actions[step.name](step):
@@ -97,8 +91,7 @@ class Run:
         finally:
             self._check_processes()
             for violation in world.violations[self._reported_count :]:
-                name = self.expected.name_of(violation)
-                self._say(f"  expected failure {name}: {violation}" if name else f"  VIOLATION {violation}")
+                self._say(f"  VIOLATION {violation}")
             self._reported_count = len(world.violations)
 
     def _check_processes(self) -> None:

@@ -44,7 +44,7 @@ def settle(world: World, workload: Workload, faults: Faults, operator: Operator)
     for site in world.production:
         if site.origin and site.lost_by_revert:
             # No resume has named these losses.
-            world.report(check_revert_resumed(world.history, site.name, site.lost_by_revert, (), site.origin), site)
+            world.report(check_revert_resumed(world.history, site.name, site.lost_by_revert, (), site.origin))
         site.lost_by_revert = None
     world.history.recoveries.clear()
     world.rotations.risks.clear()

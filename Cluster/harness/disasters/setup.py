@@ -95,8 +95,6 @@ def create_customer_key(site: Site) -> None:
 
 
 def _configure_application(world: World) -> None:
-    if any(site.release < (0, 12) for site in world.production):
-        return
     ca_file = world.shared.folder / "application-ca.pem"
     world.shared.application_settings.update(region=world.primary.region, ca_file=str(ca_file))
     _require(world.hand_out_ca_file(world.primary))

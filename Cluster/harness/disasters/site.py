@@ -13,7 +13,6 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass, field
 from datetime import datetime
-from functools import cache
 from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from typing import Any
@@ -29,9 +28,9 @@ from ..disk import PlainDisk
 from ..group import NodeGroup
 from ..network import Addresses, LoopbackNetwork
 from ..node import HEALTH_SECONDS, Node
-from ..program import Program, executable
+from ..program import Program
 from ..sessions import new_client
-from ..system import plain_environment, run, wait_for
+from ..system import plain_environment, wait_for
 from .ledger.records import LOGIN, Changes, Recovery, State
 from .script import NotApplicable
 
@@ -61,7 +60,7 @@ class Infrastructure:
     database_ca_file: Path
     has_fake_clocks: bool
     log: Callable[[str], None]
-    # The region and the CA file that the application keeps throughout the run. Empty beside a release before 0.12.0.
+    # The region and the CA file that the application keeps throughout the run.
     application_settings: dict[str, str] = field(default_factory=dict)
     # The regions that may refuse the application until they have settled, because the operator has confirmed that.
     refusing_regions: set[str] = field(default_factory=set)
@@ -274,15 +273,6 @@ class Site(NodeGroup[SiteNode]):
         """The node on which the operator works."""
         return (self.live_nodes or self.nodes)[0]
 
-    @property
-    def has_succession(self) -> bool:
-        """Whether its release has `operator resume`, and tells a copy from a successor."""
-        return version_of(self.program.path) != "0.10.0"
-
-    @property
-    def release(self) -> tuple[int, ...]:
-        return tuple(map(int, re.findall(r"\d+", version_of(self.program.path))[:3]))
-
     def select(self, which: str) -> list[SiteNode]:
         """Returns the live nodes that a step's option `node` names."""
         live = self.live_nodes
@@ -380,9 +370,6 @@ class Site(NodeGroup[SiteNode]):
         """
         name, *arguments = map(str, command)
         program = {"conclave": [str(self.program.path)], "aws": [sys.executable, "-m", "awscli"]}[name]
-        if arguments[:1] == ["with"]:
-            # An upgraded region may advise this for one whose release lacks the command.
-            program = [executable()]
         if is_peer:
             program = [*self._shared.network.prefix(self.node.slot), *program]
         environment = plain_environment() if "--data-dir" in arguments else self.node.client_environment()
@@ -419,11 +406,6 @@ def is_superseded_refusal(error: ClientError) -> bool:
 
 def _accept_stale_data(request: Any, **_: object) -> None:
     request.headers["x-conclave-consistency"] = "stale"
-
-
-@cache
-def version_of(program: Path) -> str:
-    return run([str(program), "--version"]).strip()
 
 
 def parse_time(text: str) -> float:

@@ -45,7 +45,7 @@ def return_original(world: World, _: Step) -> None:
     accepts_writes = any(map(is_accepted, (overwrite, partial(create, Name="stray"))))
     after = world.reader.read(original).state
     world.report(check_fence(original.name, before, after, is_reported=is_reported, accepts_writes=accepts_writes))
-    if original.release >= (0, 12) and not holds_within(FINDING_SECONDS, lambda: original.node.is_superseded):
+    if not holds_within(FINDING_SECONDS, lambda: original.node.is_superseded):
         world.report([Violation(Check.ORIGINAL_NOT_FENCED, original.name, f"{original} passes /health")])
     original.stop()
 
@@ -78,7 +78,6 @@ def resume_isolated_copy(world: World, follow_advice: Callable[[], object]) -> s
     """
     copy = world.serving("copy")
     original = world.in_region(copy.region)
-    world.require_latest_release(original)
     world.require_green()
     known_series = original.series_in_backup()
     copy.stop_runner()
@@ -89,7 +88,7 @@ def resume_isolated_copy(world: World, follow_advice: Callable[[], object]) -> s
         is_shipping = "cluster-is-copy" not in copy.finding_codes() and await_shipping(copy)
         if is_shipping and not holds_within(FENCE_SECONDS, original.findings, every=1):
             details = f"{copy} ships beside {original}"
-            world.report([Violation(Check.RESUMED_COPY_NOT_REPORTED, original.name, details, COPY_RESUME)], original)
+            world.report([Violation(Check.RESUMED_COPY_NOT_REPORTED, original.name, details, COPY_RESUME)])
         world.discard_copy()
     copy.series += sorted(original.series_in_backup() - known_series)
     original.backup_faults["copy-resume"] = original.sole_writer_since = time.time()
@@ -99,8 +98,6 @@ def resume_isolated_copy(world: World, follow_advice: Callable[[], object]) -> s
 
 def _require_witnesses(world: World, site: Site) -> None:
     """Skips the step unless all other regions reach the site, and have accepted it as its region's cluster."""
-    if not all(other.has_succession for other in world.production):
-        raise NotApplicable("a region's release has no succession")
     if not all(world.are_linked(site, other) for other in world.others(site)):
         raise NotApplicable("a region is down or cut off")
     # A finding outlasts a resume until the node's next check.

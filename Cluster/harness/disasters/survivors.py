@@ -31,7 +31,7 @@ def go_on_alone(world: World, step: Step) -> str:
     site = world.add_site(former.region, "recovered" if step.name == "recover" else "salvaged", at=[survivor.slot])
     command, result = _make_first_node(world, site, survivor, step)
     if result.status:
-        world.report([Violation(Check.COMMAND_REFUSED, command, result.summary)], site)
+        world.report([Violation(Check.COMMAND_REFUSED, command, result.summary)])
         raise CannotContinue(f"{survivor} of {former} cannot go on")
     _take_over(world, site, former, command)
     # Other regions must not deliver to the cluster before it is read.
@@ -42,12 +42,12 @@ def go_on_alone(world: World, step: Step) -> str:
     lacking = world.history.lacking(site.name, world.history.current(former.name))
     site.lost_by_revert = world.history.lacking(site.name, shipped)
     if command == "restore":
-        world.report(check_kept(site.name, site.lost_by_revert, "its backup"), site)
+        world.report(check_kept(site.name, site.lost_by_revert, "its backup"))
     elif is_complete:
-        world.report(check_kept(site.name, lacking, "its node"), site)
+        world.report(check_kept(site.name, lacking, "its node"))
     if command != "restore" and site.region not in world.unmounted:
         state = (result.json.get("backup") or {}).get("state")
-        world.report(check_newer_backup_named(site.name, site.lost_by_revert, state, command), site)
+        world.report(check_newer_backup_named(site.name, site.lost_by_revert, state, command))
     _await_report(world, site)
     site.start_runner()
     return f"after the {command}, {survivor} lacks {', '.join(map(str, lacking)) or 'nothing'}"
@@ -55,7 +55,6 @@ def go_on_alone(world: World, step: Step) -> str:
 
 def _choose_survivor(world: World, site: Site, step: Step) -> SiteNode:
     """A node that is down lags behind the others, so it is preferred."""
-    world.require_latest_release(site)
     if step.name == "recover" and len(site.nodes) == 1:
         raise NotApplicable(f"{site} has only one node")
     if step["links"] == "down" and (step["others"], step["newer"]) != ("cut", "ignore"):
@@ -156,7 +155,7 @@ def _await_report(world: World, site: Site) -> None:
 
     if site.lost_by_revert and not holds_within(FINDING_SECONDS, is_reported, every=1):
         served = world.observe(site).state
-        world.report(check_revert_reported(site.name, site.lost_by_revert, served, site.origin), site)
+        world.report(check_revert_reported(site.name, site.lost_by_revert, served, site.origin))
 
 
 def may_return(world: World) -> bool:
@@ -189,7 +188,7 @@ def return_former_members(world: World) -> None:
     is_reported = holds_within(FENCE_SECONDS, lambda: _is_dismissed(former) or _is_fenced(former), every=1)
     if _is_dismissed(former):
         exits = [node.log_tail(1) for node in former.nodes if not node.is_running]
-        world.report(check_dismissal(former.name, exits, site.origin), site)
+        world.report(check_dismissal(former.name, exits, site.origin))
         world.destroy(former)
         return
     overwrite = partial(former.node.client().put_secret_value, SecretId="app/plain", SecretString=STRAY_VALUE)
@@ -200,9 +199,9 @@ def return_former_members(world: World) -> None:
         delivered = after.items() & world.reader.read(site).state.items()
         before = {**before, **dict(delivered)}
     fence = check_fence(former.name, before, after, is_reported=is_reported, accepts_writes=is_accepted(overwrite))
-    world.report(fence, site)
+    world.report(fence)
     if site.origin == "recover" and not holds_within(FINDING_SECONDS, lambda: _names_rescue(site), every=1):
-        world.report([Violation(Check.RETURN_NOT_REPORTED, site.name, f"{site} is silent about {former}")], site)
+        world.report([Violation(Check.RETURN_NOT_REPORTED, site.name, f"{site} is silent about {former}")])
     site.lost_by_revert = {**(site.lost_by_revert or {}), **_held_only_by(world, former, site)}
     site.returned = former
 

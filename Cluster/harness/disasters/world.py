@@ -6,7 +6,6 @@ import json
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -144,11 +143,6 @@ class World:
         if not holds_within(GRACE_SECONDS, self.is_green, every=1):
             raise NotApplicable("a region is not green")
 
-    def require_latest_release(self, *sites: Site) -> None:
-        """Skips a fault that an earlier release is known not to survive, where it would hide this build's results."""
-        if any(not other.has_succession or other.release > site.release for other in self.production for site in sites):
-            raise NotApplicable("a region runs an earlier release")
-
     def series_of_copies(self) -> set[str]:
         return {series for site in self.sites if site.name in self.history.copies for series in site.series}
 
@@ -234,9 +228,7 @@ class World:
         client = site.node.client(is_stale=site.node.is_superseded)
         return dict(json.loads(client.get_secret_value(SecretId=LOGIN, VersionStage=stage)["SecretString"]))
 
-    def report(self, violations: Iterable[Violation], culprit: Site | None = None) -> None:
-        if culprit:
-            violations = [replace(violation, culprit=culprit.name) for violation in violations]
+    def report(self, violations: Iterable[Violation]) -> None:
         self.violations += [violation for violation in violations if violation not in self.violations]
 
     def observe(self, site: Site, items: Iterable[str] = ITEMS) -> View:

@@ -11,13 +11,11 @@ from support.grants import DENIED, ROLE, OnRequest, Person, access, call, new_fo
 from support.identities import client_with_credentials
 from support.keys import new_account_root, outcome
 from support.marks import LONG
-from support.node import ACCOUNT, executable, new_name
-from support.operator import conclave, refusal
-from support.release import previous_executable
+from support.node import ACCOUNT, new_name
+from support.operator import conclave
 from support.sign_in import enable
 from support.sign_in_roles import administer
 from support.signing import Signer
-from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("accessrequests", "explain", "signin")
 
@@ -192,31 +190,3 @@ def test_sessions_end_with_the_approval_that_allowed_them(node, provider, cause)
     assert stale_statuses == [400, 200]
     approve_admin(node, scene)
     assert outcome(clients[0].get_secret_value, SecretId=scene.db) == ENDED
-
-
-@LONG
-def test_previous_release_can_read_everything_until_the_upgrade_is_complete(make_node, provider, team):
-    previous = previous_executable("--0.10")
-    node = make_node(binary=previous).start()
-    enable(node, provider)
-    grant = ("access", "grant", "--team", team, "--read", "a", "--approver-person", "a@example.org")
-    assert "need Conclave 0.11.0" in refusal(conclave(*grant, **node.client_environment()))
-    assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
-
-    def restart(binary):
-        node.kill()
-        node.binary = binary
-        node.start(same_port=True)
-
-    restart(executable())
-    assert "need release 0.11.0" in refusal(conclave(*grant, **node.client_environment()))
-    scene = OnRequest(node, provider)
-    scene.person = Person(node, provider, scene.team, email_verified=False)
-    request = approve_admin(node, scene)
-    derived = assume_new_role(node, scene.person.credentials)
-    restart(previous)
-    assert scene.person.see(request)["State"] == "approved"
-    assert outcome(client_with_credentials(node, derived).list_secrets) == "ok"
-    restart(executable())
-    assert conclave("cluster", "upgrade", "--activate", "--data-dir", node.data).returncode == 0
-    wait_for(lambda: conclave(*grant, **node.client_environment()).returncode == 0, 60, "the upgrade")

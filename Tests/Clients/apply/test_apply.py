@@ -24,7 +24,6 @@ from support.marks import LONG
 from support.node import executable, new_name, plain_environment
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, Regions, share_accounts
-from support.release import previous_executable
 from support.sign_in import ScriptedProvider, enable
 from support.waiting import wait_for
 
@@ -310,21 +309,6 @@ def test_ownership_survives_new_keys_and_a_restore(own_node, provider, secrets, 
     shutil.rmtree(own_node.data)
     admin_output(own_node, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", key)
     on_node(own_node.start(options=["--seal-key-file", key]), file, "--dry-run", "--secrets-dir", secrets)
-
-
-@LONG
-def test_nothing_is_applied_during_an_upgrade(make_node, provider, write):
-    node = make_node(binary=previous_executable("--0.10")).start()
-    enable(node, provider)
-    file = write(grants=[{"team": "ops", "read": "a"}])
-    assert "0.11.0" in apply(node, file, "--yes", status=2)
-    assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
-    node.kill()
-    node.binary = executable()
-    node.start(same_port=True)
-    apply(node, file, "--dry-run", status=1)
-    assert "finish the upgrade" in on_node(node, file, "--yes", status=2)
-    assert "finish the upgrade" in str(call(node, None, "ApplyAccessGrant"))
 
 
 @LONG

@@ -12,10 +12,11 @@ from support.apply import apply, issuer_of, on_node, sign_in_at
 from support.failover_calls import promote
 from support.grants import DENIED, Person, access, call, new_folder
 from support.marks import LONG
-from support.node import ACCOUNT, executable, new_name
+from support.node import ACCOUNT, new_name
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS
-from support.release import previous_executable
+from support.release import FIXTURES, unpack
+from support.samples.nodes import sample_nodes
 from support.sign_in import ScriptedProvider, enable
 from support.waiting import wait_for
 
@@ -44,7 +45,7 @@ def test_removed_approver_stays_removed(node, write):
     file = write(grants=[entry | {"approver-person": "bob@example.org"}])
     merge(node, file, 0)
     warning = access(node, "grant", "--team", team, "--read", "a", "--approvers", "security").stderr
-    assert "fails if the grant now allows less" in warning and "0.12.0" not in warning
+    assert "fails if the grant now allows less" in warning
 
     output = merge(node, write(grants=[entry | {"approver-person": "bob@example.org"}, UNRELATED]))
     assert f"drift team {team}: read a was narrowed by arn:aws:iam::" in output and "add team unrelated" in output
@@ -291,18 +292,12 @@ def test_narrowing_survives_a_promotion(standby, provider, write):
 
 
 @LONG
-def test_revocations_of_the_last_release_hold_back_wider_lines(make_node, provider, write):
-    node = make_node(binary=previous_executable("--last")).start()
-    enable(node, provider)
-    node.client(service="iam").create_user(UserName="app")
-    grantees = [{"team": "ops"}, {"user": "app"}]
-    merge(node, write(grants=[grantee | {"read": "a/b/*"} for grantee in grantees]), 0)
-    for grantee in grantees:
-        done = access(node, "revoke", *(f"--{key}={value}" for key, value in grantee.items()), "--read", "a/b/*")
-        assert "was not checked: upgrade the node" in done.stderr
-    node.kill()
-    node.binary = executable()
-    node.start(same_port=True)
-    for _ in range(2):
-        assert merge(node, write(grants=[grantee | {"read": "a/*"} for grantee in grantees])).count("overlaps") == 2
-    assert merge(node, write(grants=[]), 0).count("forget") == 2
+def test_revocations_of_0_12_0_hold_back_wider_lines(write, tmp_path):
+    unpack(FIXTURES / "0.12.0.tar.xz", tmp_path)
+    declared = json.loads((tmp_path / "regions/told.json").read_text())["revoked_file"]
+    with sample_nodes(tmp_path / "regions") as nodes:
+        node = nodes["primary"].start()
+        wider = [grant | {"read": "rev*"} for grant in declared["grants"]]
+        for _ in range(2):
+            assert merge(node, write(name=declared["name"], grants=wider)).count("overlaps") == 2
+        assert merge(node, write(name=declared["name"], grants=[]), 0).count("forget") == 2

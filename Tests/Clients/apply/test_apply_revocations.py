@@ -12,10 +12,9 @@ from support.failover_calls import promote
 from support.grants import DENIED, Person, access, call, new_folder
 from support.keys import user
 from support.marks import LONG, long_cases
-from support.node import executable, new_name
+from support.node import new_name
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS
-from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("apply")
@@ -162,25 +161,3 @@ def test_revocation_survives_a_promotion(standby, write):
     promote(standby)
     assert "was revoked" in on_node(away, file, "--yes", status=2)
     assert patterns(away, grantee) == []
-
-
-@LONG
-def test_commands_work_during_an_upgrade_and_claim_no_match(make_node, write):
-    node = make_node(binary=previous_executable("--0.11")).start()
-    grantee = new_grantee(node, "user")
-    file = write(grants=[grantee | {"read": "a"}])
-    by_hand(node, "grant", grantee)
-    apply(node, file, "--yes")
-    assert "Other access was not checked" in apply(node, file, "--dry-run")
-    assert "upgrade it" in apply(node, file, "--dry-run", "--strict", status=2)
-    by_hand(node, "revoke", grantee)
-    apply(node, file, "--yes")
-
-    assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
-    node.kill()
-    node.binary = executable()
-    node.start(same_port=True)
-    apply(node, file, "--dry-run", "--strict")
-    assert "'conclave apply' restores it" in by_hand(node, "revoke", grantee).stderr
-    apply(node, file, "--yes")
-    assert patterns(node, grantee) == ["a"]

@@ -106,7 +106,7 @@ def scene(request, tmp_path_factory, provider):
         snapshot = OldSnapshot(node, folder / "snapshot")
         request.addfinalizer(snapshot.end)
         node.stop()
-        node = snapshot.restore(None, *AUDITED).start()
+        node = snapshot.restore(*AUDITED).start()
     return SimpleNamespace(node=node, person=person.email, is_permanent=request.param != "node down")
 
 

@@ -220,13 +220,7 @@ def test_cluster_from_an_earlier_release_stays_unaudited_until_switched_on(tmp_p
         node.data = tmp_path / "restored"
         node.options += ["--seal-key-file", str(key)]
         admin_json(node, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", key)
-    wait_for_finding(node.start(), "audit-off", "cluster")
-    finding = wait_for(
-        lambda: [it for it in findings_with_code(node, "audit-off") if it["advice"].startswith("conclave")],
-        30,
-        "the upgrade",
-        every=0.5,
-    )[0]
+    finding = wait_for_finding(node.start(), "audit-off", "cluster")
     refused = run_admin(node, "audit", "search")
     assert refused.returncode == 2 and "keeps no audit trail" in refused.stderr
     assert not (node.data / "audit").exists()

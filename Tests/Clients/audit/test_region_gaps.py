@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import json
 import re
-import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -15,9 +13,7 @@ from support.cluster import Cluster
 from support.failover_calls import create, error_of, populate, promote, wait_for_replicas
 from support.keys import new_account_root
 from support.marks import LONG
-from support.node import plain_environment
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions, share_accounts
-from support.release import previous_executable
 from support.remote import run_remote
 from support.review import as_root, moment, on_node, report
 from support.standby import wait_for_value
@@ -308,46 +304,6 @@ def test_each_period_has_its_home(make_regions, is_planned):
     assert "it was the home" in gaps(away, *question, "--since", start, "--until", before)[HOME]
     assert "it is the home" in gaps(home, *question, "--since", after)[AWAY]
     wait_for_no_gap(home, *question, "--since", start, "--until", before)
-
-
-def test_a_standby_of_the_last_release_is_a_gap_and_still_gets_changes(make_regions):
-    regions = make_regions(away_binary=previous_executable("--last"))
-    regions.create_replicated("db", "1")
-    assert "until it is upgraded" in gaps(regions.home, *USAGE, "db")[AWAY]
-    regions.home.client().put_secret_value(SecretId="db", SecretString="2")
-    wait_for_value(regions.away, "db", "2")
-    # That node cannot check other regions, so this release's commands name them all.
-    questions = ((*USAGE, "db"), ("access", "who-can", "d*"), ("audit", "search", "--since", "1h"))
-    runners = (on_node(regions.away), as_root(regions.away))
-    for run in runners:
-        for words in questions:
-            done = run(*words)
-            assert done.returncode == 2 and done.stderr.count(f"region {HOME} may be missing") == 1, done
-        assert run("audit", "search").returncode == 0
-    regions.region_command(regions.away, "remove", HOME)
-    for run in runners:
-        assert run(*questions[2]).returncode == 0
-
-
-def test_a_client_of_the_last_release_learns_of_the_gap(make_regions):
-    regions = make_regions()
-    regions.create_replicated("db", "1")
-
-    def run_old(*words):
-        environment = plain_environment() | regions.home.client_environment()
-        command = [previous_executable("--last"), *words]
-        return subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
-
-    readers = (*USAGE, "db", "--readers", "--format", "json")
-    assert json.loads(run_old(*readers).stdout)["is_complete"] is True
-    regions.away.client().get_secret_value(SecretId="db")
-    sentence = f"Records of region {AWAY} may be missing"
-    for run in (run_old, as_root(regions.home)):
-        for words in (readers, ("audit", "search", "--since", "1h")):
-            done = run(*words)
-            assert done.returncode == 2 and done.stderr.count(sentence) == 1, done
-        assert json.loads(run(*readers).stdout)["is_complete"] is False
-        assert run(*USAGE, "--unused").stderr.count(sentence) == 1
 
 
 def test_every_node_reaches_the_other_region_also_after_an_election(tmp_path, request, make_regions):

@@ -13,9 +13,8 @@ from support.audit import records
 from support.identities import client_with_credentials
 from support.keys import Identity, user
 from support.marks import LONG
-from support.node import ACCOUNT, new_value
+from support.node import ACCOUNT
 from support.operator import conclave, refusal
-from support.release import previous_executable
 from support.remote import READ_FILTER, call, json_lines, remote_environment, run_local, run_remote
 from support.waiting import wait_for
 
@@ -281,17 +280,6 @@ def test_local_only_commands_reject_an_endpoint(deployment, command):
         run_remote(deployment.node, deployment.auditor, *command.split()),
     ):
         assert done.returncode != 0 and "does not work over the API" in done.stderr, done.stderr
-
-
-@LONG
-def test_search_patterns_work_against_an_older_node(make_node):
-    node = make_node(binary=previous_executable("--0.8"))
-    node.start(options=["--audit", "true"])
-    for name in ("prod/a", "dev/a"):
-        node.client().create_secret(Name=name, SecretString=new_value())
-    found = records(node, "--secret", "prod/*", "--action", "createsecret", "--principal", "ROOT")
-    assert [record["requestParameters"]["name"] for record in found] == ["prod/a"]
-    assert "upgrade its node" in refusal(conclave("audit", "search", **node.client_environment()))
 
 
 @LONG

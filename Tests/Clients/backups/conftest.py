@@ -28,11 +28,11 @@ def start_backup(tmp_path: Path) -> Iterator[Start]:
     """Starts a node whose backup has the secret `old`."""
     made: list[Backup] = []
 
-    def start_node(*options: object, binary: str | None = None, url: str = "", flags: tuple[str, ...] = ()) -> Backup:
+    def start_node(*options: object, url: str = "", flags: tuple[str, ...] = ()) -> Backup:
         (tmp_path / "place").mkdir()
         place = url or str(tmp_path / "place")
         setting = "--snapshot-url" if url else "--snapshot-directory"
-        node = Node(tmp_path / "original", binary=binary, options=[*WATCHED, *SHORT, setting, place, *flags])
+        node = Node(tmp_path / "original", options=[*WATCHED, *SHORT, setting, place, *flags])
         node.init()
         made.append(Backup(node.start(), place, tmp_path, flags))
         write(node, "old")

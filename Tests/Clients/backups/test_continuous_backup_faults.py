@@ -13,16 +13,13 @@ from pathlib import Path
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
-from support import seals
 from support.cluster import Cluster, Crashes
 from support.continuous import Backup, now, start_shipping
 from support.copies import command_output
 from support.findings import wait_for_finding, wait_for_no_finding
 from support.large_accounts import in_parallel
 from support.marks import IS_LONG, LONG
-from support.node import Node, executable, new_token
-from support.operator import refusal
-from support.release import previous_executable
+from support.node import new_token
 from support.s3 import Reply, Request, S3Proxy, Store, error
 from support.snapshots import drill, schedule, wait_until_shipped
 from support.waiting import wait_for
@@ -182,22 +179,12 @@ def test_an_idle_cluster_uploads_nothing(tmp_path: Path) -> None:
         backup.end()
 
 
-@pytest.mark.timeout(300)
-def test_a_schedule_of_the_last_release_ships_changes_after_the_upgrade(tmp_path: Path) -> None:
-    place = tmp_path / "place"
-    place.mkdir()
-    node = Node(tmp_path / "node", binary=previous_executable("--0.9"), options=["--snapshot-directory", str(place)])
-    node.init()
-    backup = Backup(node.start(), str(place), tmp_path)
+@LONG
+def test_a_schedule_of_0_9_0_ships_changes_after_the_upgrade(stored_case, tmp_path: Path) -> None:
+    (node,) = stored_case("snapshot-schedule").nodes
+    backup = Backup(node, str(node.directory / "backup"), tmp_path)
     try:
-        command_output(node, "operator", "snapshot", "schedule", "--every", "1d")
-        wait_for(lambda: schedule(node).get("saved_at"), 30, "a snapshot")
-        node.client().create_secret(Name="before", SecretString="before")
-        assert "upgrade" in refusal(seals.operator(node, "snapshot", "schedule", "--no-continuous"))
         assert backup.restored_contents("latest") == {}
-        node.stop()
-
-        node.binary = executable()
         node.start().client().create_secret(Name="after", SecretString="after")
         wait_until_shipped(node)
         assert backup.restored_contents("latest") == {"before": "before", "after": "after"}

@@ -23,10 +23,9 @@ from support.identities import client_with_credentials, document
 from support.identity_provider import IdentityProvider
 from support.marks import LONG, long_cases
 from support.metrics import metrics
-from support.node import START_SECONDS, Node, executable, new_token, new_value
-from support.operator import refusal as sentence
+from support.node import START_SECONDS, Node, new_token, new_value
 from support.refusals import refusal
-from support.release import LEVEL, previous_executable, state_hashes_match, status
+from support.release import FIXTURES, state_hashes_match, unpack
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("backups"), pytest.mark.timeout(400)]
@@ -34,11 +33,11 @@ HOUR = 3_600
 
 
 @pytest.fixture
-def save(tmp_path: Path) -> Iterator[Callable[[Node], OldSnapshot]]:
+def save(tmp_path: Path) -> Iterator[Callable[..., OldSnapshot]]:
     saved: list[OldSnapshot] = []
 
-    def make(node: Node) -> OldSnapshot:
-        saved.append(OldSnapshot(node, tmp_path / f"saved-{len(saved)}"))
+    def make(node: Node, file: Path | None = None) -> OldSnapshot:
+        saved.append(OldSnapshot(node, tmp_path / f"saved-{len(saved)}", file))
         return saved[-1]
 
     yield make
@@ -46,23 +45,18 @@ def save(tmp_path: Path) -> Iterator[Callable[[Node], OldSnapshot]]:
         snapshot.end()
 
 
-@pytest.fixture
-def last_release() -> str:
-    return previous_executable("--0.8")
-
-
-@pytest.fixture(params=["this release", *long_cases("last release")])
-def release(request: pytest.FixtureRequest) -> str:
-    """The executable that saves the snapshot."""
-    return executable() if request.param == "this release" else request.getfixturevalue("last_release")
-
-
-def upgrade(node: Node) -> None:
-    if node.binary != executable():
-        node.stop()
-        node.binary = executable()
-        node.start(same_port=True)
-        command_output(node, "cluster", "upgrade", "--activate")
+@pytest.fixture(params=["this release", *long_cases("0.8.0")])
+def snapshot(request: pytest.FixtureRequest, make_node, save, tmp_path: Path) -> OldSnapshot:
+    """A snapshot that the release has saved. Its original runs this build."""
+    if request.param == "this release":
+        return save(make_node().start())
+    unpack(FIXTURES / f"{request.param}.tar.xz", tmp_path)
+    original = Node(tmp_path)
+    original.secret_access_key = (tmp_path / "access-key").read_text()
+    request.addfinalizer(original.end)
+    saved = save(original, tmp_path / "snapshot")
+    original.start()
+    return saved
 
 
 def session(node: Node, seconds: int = HOUR) -> dict:
@@ -100,26 +94,17 @@ def session_by_own_provider(copy: Node, role: str) -> dict:
 # -- sessions
 
 
-def test_restored_cluster_shares_no_sessions_with_the_original(make_node, save, release):
-    original = make_node(binary=release).start()
+def test_restored_cluster_shares_no_sessions_with_the_original(snapshot):
+    original = snapshot.original
     role = make_admin_role(original)
     before = session(original)
-    snapshot = save(original)
-    copy = snapshot.restore()
-    other = snapshot.restore().start()
-    # This also holds while the copy stays at the snapshot's feature level.
-    command_output(copy, "cluster", "upgrade", "--hold")
-    copy_sessions = [session(copy.start()), session_by_own_provider(copy, role)]
+    copy, other = (snapshot.restore().start() for _ in range(2))
+    assert make_admin_role(copy) == role
+    copy_sessions = [session(copy), session_by_own_provider(copy, role)]
     for credentials in copy_sessions:
         assert [is_accepted(node, credentials) for node in (copy, original, other)] == [True, False, False]
     assert [is_accepted(node, before) for node in (original, copy)] == [True, False]
-    # Until the upgrade is activated, the release that saved the snapshot can still open the copy.
-    for binary in (release, executable()) if release != executable() else ():
-        copy.kill()
-        copy.binary = binary
-        copy.start(same_port=True)
 
-    command_output(copy, "cluster", "upgrade", "--activate")
     joiner = Node(copy.directory / "joiner")
     joiner.secret_access_key = copy.secret_access_key
     snapshot.copies.append(joiner)
@@ -128,16 +113,15 @@ def test_restored_cluster_shares_no_sessions_with_the_original(make_node, save, 
         environment={"CONCLAVE_JOIN_TOKEN": command_output(copy, "cluster", "token", "create").strip()},
     )
     assert is_accepted(joiner, copy_sessions[0]) and not is_accepted(joiner, before)
-    assert status(executable(), joiner)["rotations_paused"]
+    assert "Rotations are paused" in run(joiner, "cluster", "status").stdout
 
 
 @LONG
-def test_old_snapshot_and_seal_key_cannot_forge_sessions_after_end_sessions(make_node, save, release, tmp_path):
-    production = make_node(binary=release).start()
+def test_old_snapshot_and_seal_key_cannot_forge_sessions_after_end_sessions(snapshot, tmp_path):
+    production = snapshot.original
+    copy = snapshot.restore().start()
     role = make_admin_role(production)
-    snapshot = save(production)
-    upgrade(production)
-    copy = snapshot.restore(release).start()
+    assert make_admin_role(copy) == role
     now = time.time()
     by_commands = session_by_own_provider(copy, role)
     by_keyring = snapshot.root_session(now, now + HOUR)
@@ -220,23 +204,6 @@ def test_ended_sessions_are_rejected_by_restarted_and_new_nodes(tmp_path):
         cluster.end()
 
 
-def test_the_session_key_stays_until_the_upgrade_is_finished(make_node, last_release):
-    node = make_node(binary=last_release)
-    command_output(node, "cluster", "upgrade", "--hold")
-    before = session(node.start())
-    node.stop()
-    node.binary = executable()
-    assert "upgrade" in sentence(run(node.start(same_port=True), "operator", "rotate-keys", "--end-sessions"))
-    done = run(node, "operator", "rotate-keys")
-    assert done.returncode == 0 and "The key of session tokens stays" in done.stderr
-    after = session(node)
-    assert status(executable(), node)["level"] < LEVEL
-
-    node.stop()
-    node.binary = last_release
-    assert is_accepted(node.start(same_port=True), before) and is_accepted(node, after)
-
-
 # -- rotations
 
 
@@ -249,7 +216,7 @@ def test_every_message_of_a_copy_gives_the_same_advice(make_node, save, tmp_path
     command_output(original, "operator", "snapshot", "schedule", "--every", "6h")
     command_output(original, "notify", "add", "ops", "--kind", "webhook", "--url-file", write_url(tmp_path))
     snapshot = save(original)
-    copy = snapshot.restore(None, "--log-level", "info").start()
+    copy = snapshot.restore("--log-level", "info").start()
 
     def pause_in_log() -> list[str]:
         return [line for line in copy.log.read_text().splitlines() if "rotations are paused" in line]
@@ -285,8 +252,8 @@ def write_url(folder: Path) -> Path:
 
 
 @LONG
-def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save, release):
-    original = make_node(binary=release, options=["--short-schedules", "true"]).start()
+def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save):
+    original = make_node(options=["--short-schedules", "true"]).start()
     client = original.client()
     receipt = new_token()
     functions = {name: register(original) for name in ("claimed", "waiting", "scheduled")}
@@ -300,7 +267,7 @@ def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save
     for _ in STEPS:
         Invocation(original, functions["scheduled"]).perform_step(value).end()
     snapshot = save(original)
-    copy = snapshot.restore(None, "--ops-listen", "127.0.0.1:0").start()
+    copy = snapshot.restore("--ops-listen", "127.0.0.1:0").start()
     restored = rotation(copy, "scheduled")
 
     assert "conclave operator resume --data-dir" in snapshot.restore_output
@@ -330,7 +297,7 @@ def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save
     assert metrics(copy)["conclave_rotations_paused"] == 1
 
     copy.kill()
-    command_output(copy.start(same_port=True), "cluster", "upgrade", "--activate")
+    copy.start(same_port=True)
     assert not receive(copy, functions["waiting"])
     wait_for_finding(copy, "rotation-paused")
     for _ in ("once", "and again"):

@@ -17,9 +17,8 @@ from support.copies import command_output
 from support.findings import WATCHED, findings_with_code, run_advice, wait_for_finding, wait_for_no_finding, warnings
 from support.keys import SHORT
 from support.marks import LONG
-from support.node import Node, executable
+from support.node import Node
 from support.operator import conclave, refusal
-from support.release import previous_executable
 from support.reverted_backups import (
     FOREIGN,
     MODES,
@@ -43,10 +42,10 @@ UNCHECKED = "recovery-unchecked"
 class Scene:
     """Three nodes whose backup has the secret `old` and an access key."""
 
-    def __init__(self, directory, mode, binary):
+    def __init__(self, directory, mode):
         self.place = directory / "place"
         self.place.mkdir()
-        self.cluster = Cluster(directory, binary, options=[*WATCHED, *SHORT, "--snapshot-directory", str(self.place)])
+        self.cluster = Cluster(directory, options=[*WATCHED, *SHORT, "--snapshot-directory", str(self.place)])
         self.mode = mode
         self.backup = None
 
@@ -71,7 +70,6 @@ class Scene:
         for node in self.cluster.nodes:
             if node.is_running:
                 node.kill()
-        self.survivor.binary = executable()
 
     def recover(self, *options):
         done = conclave("cluster", "recover", "--data-dir", self.survivor.data, *options)
@@ -93,8 +91,8 @@ class Scene:
 def scene(tmp_path):
     made = []
 
-    def start_scene(mode=MODES[0], binary=None):
-        made.append(Scene(tmp_path, mode, binary))
+    def start_scene(mode=MODES[0]):
+        made.append(Scene(tmp_path, mode))
         return made[0].start()
 
     yield start_scene
@@ -228,15 +226,19 @@ def test_changes_that_reach_the_old_series_after_the_recovery_revert_it(scene):
 
 
 @LONG
-def test_a_survivor_of_the_last_release_is_compared_after_its_upgrade(scene):
-    scene = scene(binary=previous_executable("--last"))
-    scene.let_survivor_lag()
-    scene.kill_all()
-    assert "--snapshot-directory" in scene.plan()["problem"]
-    scene.recover("--accept-data-loss")
-    node = scene.survivor.start(same_port=True)
-    wait_for_finding(node, REVERTED)
-    assert names(newer_backup(node)["lost"]) == {"lost", scene.key}
+@pytest.mark.parametrize("recovered_by", ["this release", "0.13.0"])
+def test_a_survivor_of_0_12_0_is_compared_after_its_upgrade(stored_case, recovered_by):
+    case = stored_case("lagging-survivor")
+    survivor, recovered = case.nodes
+    node = recovered if recovered_by == "0.13.0" else survivor
+    if node is survivor:
+        plan = json.loads(command_output(node, "cluster", "recover", "--dry-run", "--format", "json"))
+        assert "--snapshot-directory" in plan["backup"]["problem"]
+        command_output(node, "cluster", "recover", "--accept-data-loss")
+    else:
+        assert (node.data / "pending-recovery").exists()
+    wait_for_finding(node.start(), REVERTED)
+    assert names(newer_backup(node)["lost"]) == {"lost", case.recorded["deleted_key"]}
     assert not (node.data / "pending-recovery").exists()
 
 
@@ -261,15 +263,20 @@ def test_later_files_that_cannot_be_compared_end_the_all_clear(scene):
 
 
 @LONG
-@pytest.mark.parametrize("is_last_release", [False, True])
-def test_a_salvage_behind_its_backup_becomes_reverted(start_backup, is_last_release):
-    backup = start_backup(binary=previous_executable("--last") if is_last_release else None)
-    lose(backup.original)
-    flags = ["--snapshot-directory", backup.place] if is_last_release else []
+@pytest.mark.parametrize("release", ["this release", "0.12.0"])
+def test_a_salvage_behind_its_backup_becomes_reverted(start_backup, stored_case, request, release):
+    if release == "this release":
+        backup, flags, lost = start_backup(), [], {"lost"}
+        lose(backup.original)
+    else:
+        case = stored_case("lagging-survivor")
+        backup = Backup(case.nodes[0], str(case.nodes[0].directory / "backup"), case.folder)
+        request.addfinalizer(backup.end)
+        flags, lost = ["--snapshot-directory", backup.place], {"lost", case.recorded["deleted_key"]}
     node, output = salvage(backup, backup.original.data, *flags)
     assert "is newer than this node" in output and "--at latest" in output
     wait_for_finding(node.start(), REVERTED)
-    assert names(newer_backup(node)["lost"]) == {"lost"}
+    assert names(newer_backup(node)["lost"]) == lost
     assert_yes_is_not_enough(node)
     assert "nothing was changed" in refusal(conclave("rotation", "resume", "--data-dir", node.data))
     assert "Backups are resumed" in command_output(node, "operator", "resume", "--accept-data-loss")

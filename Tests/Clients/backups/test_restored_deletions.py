@@ -18,10 +18,9 @@ from support.copies import OldSnapshot, command_output
 from support.deletions import call, existing_kinds, expiration, schedule_deletions
 from support.findings import SECONDS, findings_with_code
 from support.marks import LONG, long_cases
-from support.node import Node, executable, new_value
+from support.node import Node, new_value
 from support.operator import conclave
 from support.parameters import arn, get, put
-from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("backups", "parameterstore", "kms", "secrets")
@@ -45,20 +44,21 @@ def resume(node: Node) -> dict:
     return json.loads(command_output(node, "rotation", "resume", "--format", "json"))
 
 
-@pytest.mark.parametrize(
-    "release",
-    [None, *long_cases("--0.9", "--0.10", "--0.11", "--last")],
-    ids=["this release", "0.9.0", "0.10.0", "0.11.0", "last release"],
-)
-def test_an_expired_parameter_can_be_read_from_a_restored_cluster(make_node, restore, release):
-    original = make_node(binary=previous_executable(release) if release else executable()).start()
-    due = datetime.now(UTC) + timedelta(seconds=3)
-    value = put(original.client(service="ssm"), "/expired", Tier="Advanced", Policies=expiration(due))
-    copy = restore(original)
-    wait_for(lambda: datetime.now(UTC) > due, SECONDS, "the expiration")
+@pytest.mark.parametrize("release", ["this release", *long_cases("0.9.0", "0.10.0", "0.11.0", "0.12.0")])
+def test_an_expired_parameter_can_be_read_from_a_restored_cluster(make_node, restore, stored_case, release):
+    if release == "this release":
+        original = make_node().start()
+        due = datetime.now(UTC) + timedelta(seconds=3)
+        value = put(original.client(service="ssm"), "/expired", Tier="Advanced", Policies=expiration(due))
+        copy = restore(original)
+        wait_for(lambda: datetime.now(UTC) > due, SECONDS, "the expiration")
+    else:
+        case = stored_case("expired-parameter")
+        (copy,) = (node for node in case.nodes if node.directory.name == release)
+        command_output(copy, "operator", "snapshot", "restore", copy.directory / "snapshot")
+        value = case.recorded["value"]
     # A new leader enforces parameter policies immediately, so an unpaused expiration would delete the parameter now.
     ssm = copy.start().client(service="ssm")
-    command_output(copy, "cluster", "upgrade", "--activate")
     assert get(ssm, "/expired")["Value"] == value
 
     resumed = resume(copy)

@@ -18,10 +18,9 @@ from support.copies import command_output
 from support.findings import findings_with_code, run_advice, wait_for_finding, wait_for_no_finding, warnings
 from support.keys import SHORT
 from support.marks import LONG
-from support.node import Node, executable
+from support.node import Node
 from support.operator import conclave, refusal
 from support.regions import AWAY, Regions, share_accounts
-from support.release import previous_executable
 from support.reverted_backups import (
     FOREIGN,
     MODES,
@@ -267,22 +266,6 @@ def test_an_unreadable_snapshot_is_no_all_clear(start_backup: Start, s3_store: S
     wait_for(lambda: "may be newer than this cluster" in node.log.read_text(), 30, "the failure")
     s3_proxy.responder = Request.forward
     wait_for_finding(node, REVERTED)
-
-
-@LONG
-def test_a_revert_during_a_held_upgrade_is_recorded_afterwards(start_backup: Start) -> None:
-    backup = start_backup(binary=previous_executable("--0.11"))
-    node = backup.original
-    command_output(node, "cluster", "upgrade", "--hold")
-    lose(node)
-    node.binary = executable()
-    node.start()
-    wait_for_series(backup, 2)
-    node.kill()
-    assert "upgrade" in wait_for_finding(node.start(), REVERTED)["text"]
-    command_output(node, "cluster", "upgrade", "--activate")
-    wait_for_series(backup, 3)
-    assert names(newer_backup(node)["lost"]) == {"lost"}
 
 
 @LONG

@@ -21,7 +21,6 @@ from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.node import MARKER, Node, new_value
 from support.operator import conclave, refusal
-from support.release import previous_executable
 from support.s3 import Reply, Request, S3Proxy, Store, error
 from support.s3_backups import PREFIX, call_many, only_for
 from support.waiting import wait_for
@@ -221,20 +220,12 @@ FILTERS = [
 
 
 @pytest.mark.parametrize(
-    "release, filters",
-    [
-        pytest.param(None, [], id="few filters"),
-        pytest.param(None, FILTERS, id="all filters", marks=LONG),
-        pytest.param("--0.9", FILTERS, id="0.9.0", marks=LONG),
-        pytest.param("--0.10", FILTERS, id="0.10.0", marks=LONG),
-        pytest.param("--0.11", FILTERS, id="0.11.0", marks=LONG),
-        pytest.param("--last", FILTERS, id="last release", marks=LONG),
-    ],
+    "filters", [pytest.param([], id="few filters"), pytest.param(FILTERS, id="all filters", marks=LONG)]
 )
 def test_archive_answers_like_the_cluster_after_its_nodes_are_gone(
-    make_node: Callable[..., Node], archive: Archive, release: str | None, filters: list[list[str]]
+    make_node: Callable[..., Node], archive: Archive, filters: list[list[str]]
 ) -> None:
-    node = make_node(binary=previous_executable(release) if release else None)
+    node = make_node()
     make_calls(node.start(options=archive.node_options))
     # SeaweedFS delays the first write to a bucket for longer than a stopping node waits.
     wait_for(lambda: archive.store.keys(archive.bucket), 60, "the first upload", every=0.3)
@@ -247,6 +238,22 @@ def test_archive_answers_like_the_cluster_after_its_nodes_are_gone(
         node.start(options=archive.node_options)
         wait_for(lambda: len(archived_records(archive.store, archive.bucket)) >= len(exported), 60, "the rest", every=1)
         node.stop()
+    assert_answers_like_the_cluster(archive, exported, filters, tables)
+
+
+@LONG
+@pytest.mark.parametrize("release", ["0.9.0", "0.10.0", "0.11.0", "0.12.0"])
+def test_archive_of_an_earlier_release_answers_like_its_cluster(stored_case, archive: Archive, release: str) -> None:
+    case = stored_case("audit-archive")
+    for file in (case.folder / release).rglob("*.gz"):
+        archive.write(str(file.relative_to(case.folder / release)), file.read_bytes())
+    assert_answers_like_the_cluster(archive, **case.recorded[release])
+
+
+def assert_answers_like_the_cluster(
+    archive: Archive, exported: list[dict], filters: list[list[str]], tables: list[str]
+) -> None:
+    """`tables` has the output of the cluster's `audit search` for each filter."""
 
     def rows(table: str) -> list[list[str]]:
         """Omits the records that the node has written since the export."""

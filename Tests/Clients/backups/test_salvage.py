@@ -7,20 +7,18 @@ from __future__ import annotations
 import json
 import random
 import shutil
-from pathlib import Path
 
 import pytest
 
-from harness.program import Program
 from harness.state_file import PAGE_BYTES, StateFile
 from support.contents import all_secrets, without_deleted_secrets
-from support.damage import OTHERS, VALUE, create_access_fixture, hide_resource_policy
+from support.damage import OTHERS, VALUE, AccessFixture, create_access_fixture, hide_resource_policy
 from support.grants import OnRequest, node_with_sign_in
 from support.keys import make_key, outcome
 from support.marks import IS_LONG, LONG
 from support.node import Node
 from support.operator import conclave, refusal
-from support.release import FIXTURES, previous_executable, unpack
+from support.release import FIXTURES, unpack
 from support.samples.single_node import rotate
 from support.sign_in import ScriptedProvider
 
@@ -196,15 +194,11 @@ def test_corrupt_snapshot_is_salvaged(original_node, salvage, tmp_path):
 
 
 @LONG
-def test_damage_in_a_snapshot_of_the_last_release_is_reported_and_salvaged(make_node, salvage):
-    old = make_node(binary=previous_executable("--0.9")).start()
-    guarded = create_access_fixture(old)
-    assert old.stop() == 0
-    file = StateFile(old.data)
-    file.corrupt_value(file.row("policies"))
-    snapshot = old.start().directory / "snapshot"
-    assert "does not decrypt" in refusal(conclave("operator", "snapshot", "save", snapshot, "--data-dir", old.data))
-    Program(Path(old.binary)).save(old.data, snapshot)
+def test_damage_in_a_snapshot_of_0_9_0_is_reported_and_salvaged(stored_case, salvage):
+    case = stored_case("without-checksums")
+    (old,) = case.nodes
+    guarded = AccessFixture.from_keys(old, case.recorded["keys"])
+    snapshot = old.directory / "damaged-snapshot"
     done = conclave(
         "operator",
         "snapshot",
@@ -226,10 +220,10 @@ def test_damage_in_a_snapshot_of_the_last_release_is_reported_and_salvaged(make_
 
 
 @LONG
-def test_a_damaged_table_name_in_a_file_without_checksums_locks_the_secrets(make_node, salvage):
-    old = make_node(binary=previous_executable("--0.9")).start()
-    guarded = create_access_fixture(old)
-    assert old.stop() == 0
+def test_a_damaged_table_name_in_a_file_without_checksums_locks_the_secrets(stored_case, salvage):
+    case = stored_case("without-checksums")
+    (old,) = case.nodes
+    guarded = AccessFixture.from_keys(old, case.recorded["keys"])
     file = StateFile(old.data)
     file.flip(file.content.index(b"policies", file.pages[""][0] * PAGE_BYTES) + 7)
     node, losses = salvage(old.data, old)

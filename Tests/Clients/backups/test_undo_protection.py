@@ -6,7 +6,6 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
-from typing import Callable
 
 import pytest
 
@@ -17,7 +16,6 @@ from support.keys import delete_now, make_key, new_account_root, outcome
 from support.marks import LONG
 from support.node import Node
 from support.operator import conclave
-from support.release import previous_executable
 from support.undo import (
     POLICY,
     TAGS,
@@ -311,25 +309,3 @@ def test_a_change_file_that_is_a_symbolic_link_is_refused(backed_up: Node, tmp_p
     segment.symlink_to(segment.rename(tmp_path / "moved"))
     done = conclave(*undo_arguments(backed_up, since, "--dry-run"))
     assert done.returncode == 1 and "is a symbolic link" in done.stderr
-
-
-@LONG
-@pytest.mark.parametrize(
-    "release", ["--0.9", "--0.10", "--0.11", "--last"], ids=["0.9.0", "0.10.0", "0.11.0", "last release"]
-)
-def test_undo_and_restore_work_against_the_previous_release(
-    make_node: Callable[..., Node], tmp_path: Path, release: str
-) -> None:
-    node = make_node(binary=previous_executable(release)).start()
-    ssm = node.client(service="ssm")
-    node.client().create_secret(Name="db", SecretString="good")
-    put(ssm, "/app/url", "good")
-    admin_output(node, "operator", "snapshot", "save", tmp_path / "snapshot")
-    since = moment()
-    node.client().put_secret_value(SecretId="db", SecretString="bad")
-    put(ssm, "/app/url", "bad")
-    undo(node, since)
-    admin_output(
-        node, "operator", "snapshot", "restore-secret", "/app/url", "--from", tmp_path / "snapshot", "--as", "/p/copy"
-    )
-    assert secret_value(node, "db") == parameter_value(node, "/app/url") == parameter_value(node, "/p/copy") == "good"

@@ -12,8 +12,7 @@ from functools import partial
 
 import pytest
 
-from harness.clock import Clock
-from support.audit import AUDITED
+from harness.clock import LIBRARY, Clock
 from support.clock import start_with_fake_clock
 from support.grants import GrantedUser, Person, access, call, new_folder, put_grant
 from support.identities import document
@@ -21,10 +20,10 @@ from support.keys import allow_statement, make_key, new_account_root, user
 from support.marks import LONG
 from support.node import ACCOUNT, executable, new_name, plain_environment
 from support.operator import refusal
-from support.release import previous_executable
+from support.release import FIXTURES, unpack
 from support.remote import run_remote
 from support.review import as_root, moment, on_node, report, sheet
-from support.sign_in import enable
+from support.samples.nodes import sample_nodes, start_at
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("explain", "audit", "everyday")
@@ -398,23 +397,15 @@ def test_the_age_of_a_value_ignores_tags_and_follows_a_rollback(make_node):
 
 
 @LONG
-def test_sign_ins_of_the_previous_release_leave_the_teams_incomplete(make_node, provider):
-    node = make_node(binary=previous_executable("--0.11"), options=AUDITED).start()
-    enable(node, provider)
-    folder = new_folder(node, "db")
-    put_grant(node, Team="shop", Pattern=f"{folder}/*")
-    gone, present = Person(node, provider, "shop"), Person(node, provider, "shop")
-    assert on_node(node)("sign-in", "end", gone.email).returncode == 0
-    done = as_root(node)("secret", "list", "--older-than", "1d")
-    assert done.returncode == 2 and "Upgrade" in done.stderr
-    for options in ((), ("--unused",)):
-        assert report(as_root(node), *USAGE, f"{folder}/*", *options)["secrets"]
-    assert on_node(node)("cluster", "upgrade", "--hold").returncode == 0
-    node.kill()
-    node.binary = executable()
-    node.start(same_port=True)
-    done = as_root(node)(*USAGE, "ssm:/prod/", "--readers")
-    assert done.returncode == 2 and "cluster upgrade" in done.stderr, done
-    found = report(as_root(node), *WHO_CAN, f"{folder}/", status=2)
-    assert [one["person"] for one in found["teams"][0]["people"]] == [present.email]
-    assert [one["person"] for one in found["people_with_unknown_teams"]] == [gone.email]
+@pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
+def test_sign_ins_of_0_11_0_leave_the_teams_incomplete(tmp_path):
+    unpack(FIXTURES / "0.11.0.tar.xz", tmp_path)
+    made_at = json.loads((tmp_path / "regions/told.json").read_text())["made_at"]
+    since = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(made_at - 3_600))
+    with sample_nodes(tmp_path / "regions") as nodes:
+        # At the sample's date, two people still have sessions, which name their teams. Others have signed out.
+        node = start_at(nodes["primary"], made_at)
+        found = report(on_node(node), *WHO_CAN, "*", "--since", since, "--account", ACCOUNT, status=2)
+    known = {one["person"] for team in found["teams"] for one in team["people"]}
+    unknown = {one["person"] for one in found["people_with_unknown_teams"]}
+    assert known and unknown and not known & unknown

@@ -12,14 +12,8 @@ import pytest
 from support.grants import DENIED, Person, access, call, new_folder, put_grant
 from support.identities import document
 from support.keys import make_key, outcome
-from support.marks import LONG
-from support.node import executable, new_name, new_value
-from support.operator import refusal
-from support.regions import AWAY, Regions
-from support.release import previous_executable
-from support.review import as_root, on_node, report
-from support.sign_in import enable
-from support.waiting import wait_for
+from support.node import new_name, new_value
+from support.review import as_root, report
 
 pytestmark = pytest.mark.about("explain", "signin", "apply")
 
@@ -184,30 +178,3 @@ def test_a_file_gives_exports_and_prunes_the_grant(node, provider, tmp_path):
     assert re.search(rf"team: {team}\W+audit: true", person.run("apply", "--export").stdout)
     apply(node, tmp_path)
     assert "You may not" in person.run("apply", "--export").stderr
-
-
-@LONG
-def test_the_grant_requires_a_completed_upgrade(make_node, provider, tmp_path):
-    node = make_node(binary=previous_executable("--0.11")).start()
-    assert on_node(node)("cluster", "upgrade", "--hold").returncode == 0
-    node.kill()
-    node.binary = executable()
-    enable(node.start(same_port=True), provider)
-    assert "release 0.12.0 on all nodes" in refusal(as_root(node)("access", "grant", "--team", "t", "--audit"))
-    done = apply(node, tmp_path, {"team": "t", "audit": True})
-    assert done.returncode != 0 and "release 0.12.0 on all nodes" in done.stdout + done.stderr
-    assert on_node(node)("cluster", "upgrade", "--activate").returncode == 0
-    wait_for(lambda: "Grant" in call(node, None, "PutAccessGrant", Team="t", Right="audit"), 60, "the upgrade")
-
-
-@LONG
-def test_an_account_with_auditors_is_not_shared_with_the_previous_release(tmp_path, provider):
-    regions = Regions(tmp_path, away_binary=previous_executable("--0.11"))
-    try:
-        enable(regions.home, provider)
-        wait_for(
-            lambda: "Grant" in call(regions.home, None, "PutAccessGrant", Team="t", Right="audit"), 60, "the level"
-        )
-        assert "has grants to audit" in refusal(on_node(regions.home)("region", "accounts", "share", AWAY))
-    finally:
-        regions.end()

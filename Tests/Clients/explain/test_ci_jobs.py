@@ -4,23 +4,21 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
 
 import pytest
 
 from support.audit import assert_not_stored, records
 from support.ci_jobs import CLAIMS, JobIssuer
-from support.ci_repositories import MAIN, PRODUCTION, SECRET, VALUE, Repository, allow_issuer, node_with_issuer
-from support.cluster import Cluster
+from support.ci_repositories import MAIN, PRODUCTION, SECRET, VALUE, Repository, allow_issuer
 from support.grants import access
 from support.identities import client_with_credentials
 from support.keys import outcome
 from support.manual import Terminal, blocks
 from support.marks import LONG
-from support.node import ACCOUNT, executable, new_name
+from support.node import ACCOUNT
 from support.operator import refusal
 from support.regions import ARRIVES_SECONDS, AWAY, Regions, share_accounts
-from support.release import previous_executable
+from support.samples.nodes import PROVIDER_PORT
 from support.sign_in_providers import SigningKey
 from support.standby import wait_for_value
 from support.transcripts import checks_transcripts, steps
@@ -34,12 +32,6 @@ GUIDE = "docs/use/ci.md"
 @pytest.fixture(scope="module")
 def node(ci_node):
     return ci_node
-
-
-@pytest.fixture
-def old_node(tmp_path, job_issuer):
-    with node_with_issuer(tmp_path / "old", job_issuer, binary=previous_executable("--0.10")) as node:
-        yield node
 
 
 @checks_transcripts("docs/use/ci.md")
@@ -204,22 +196,23 @@ def test_an_existing_provider_keeps_its_audience_which_the_role_refuses(node, tm
 
 @LONG
 @pytest.mark.parametrize("platform", CLAIMS)
-def test_a_grant_and_job_of_0_11_0_keep_working(node, job_issuer, tmp_path, platform):
-    repository = Repository(node, job_issuer, platform, PRODUCTION)
-    repository.change("revoke")
-    folder = new_name("prod/")
-    for name, value in ("AWS_REGION", "eu-west-1"), ("DB_PASSWORD", VALUE):
-        node.client().create_secret(Name=f"{folder}/{name}", SecretString=value)
-    grant = [previous_executable("--0.11"), "access", "grant", *repository.options, "--read", f"{folder}/*"]
-    granted = subprocess.check_output([*grant, "--format", "json"], env=node.client_environment(), timeout=60)
-    job = json.loads(granted)["job"]
+def test_a_grant_and_job_of_0_11_0_keep_working(stored_case, tmp_path, platform):
+    case = stored_case("ci-grants")
+    (node,) = case.nodes
+    recorded = case.recorded[platform]
+    job = recorded["job"].replace(case.recorded["endpoint"], node.start().endpoint)
     assert "AWS_ROLE_ARN" in job
-    runner, script = repository.job(tmp_path, job, environment="Production" if platform == "github" else "production")
-    assert runner.run(script) == "using ***\n"
-    variables = (runner.directory / "variables").read_text()
-    assert "AWS_REGION=eu-west-1" in variables
-    assert not re.search("ID_TOKEN|AWS_ROLE_ARN|AWS_ENDPOINT_URL|AWS_CA_BUNDLE", variables)
-    assert not repository.change("grant", pattern=f"{folder}/*")["changed"]
+    with JobIssuer(tmp_path, PROVIDER_PORT) as issuer:
+        allow_issuer(node, issuer)
+        environment = "Production" if platform == "github" else "production"
+        runner, script = issuer.prepare(
+            job, CLAIMS[platform](recorded["path"], environment=environment), node, tmp_path
+        )
+        assert runner.run(script) == "using ***\n"
+        variables = (runner.directory / "variables").read_text()
+        assert "AWS_REGION=eu-west-1" in variables
+        assert not re.search("ID_TOKEN|AWS_ROLE_ARN|AWS_ENDPOINT_URL|AWS_CA_BUNDLE", variables)
+        assert not json.loads(access(node, "grant", *recorded["options"], "--format", "json").stdout)["changed"]
 
 
 def test_only_a_grant_ignores_the_case_of_an_environment_and_only_in_ascii(node, job_issuer):
@@ -245,16 +238,6 @@ def test_the_job_takes_no_room_from_a_session_policy(node, job_issuer):
 
 
 @LONG
-def test_a_node_of_0_10_0_enforces_the_grant(old_node, job_issuer, tmp_path):
-    repository = Repository(old_node, job_issuer)
-    assert "could not check" in repository.granted["warnings"][-1]
-    runner, script = repository.job(tmp_path)
-    assert runner.run(script) == "using ***\n"
-    assert outcome(repository.assume, event_name="pull_request_target") == "AccessDenied"
-    assert repository.change("revoke")["changed"]
-
-
-@LONG
 def test_revoke_deletes_a_role_that_was_left_without_grants(node, job_issuer):
     repository = Repository(node, job_issuer)
     policy = repository.change("grant", "--repository-id", "74")["policy_name"]
@@ -264,9 +247,8 @@ def test_revoke_deletes_a_role_that_was_left_without_grants(node, job_issuer):
 
 
 @LONG
-@pytest.mark.parametrize("is_old", [False, True])
-def test_a_standby_admits_the_same_jobs(job_issuer, tmp_path, is_old):
-    regions = Regions(tmp_path, away_binary=previous_executable("--0.10") if is_old else None)
+def test_a_standby_admits_the_same_jobs(job_issuer, tmp_path):
+    regions = Regions(tmp_path)
     try:
         home, away = regions.home, regions.away
         share_accounts(regions)
@@ -292,25 +274,3 @@ def test_a_standby_admits_the_same_jobs(job_issuer, tmp_path, is_old):
         for member in regions.nodes:
             member.kill()
         regions.end()
-
-
-@LONG
-def test_a_session_works_on_every_node_during_an_upgrade(job_issuer, tmp_path):
-    cluster = Cluster(tmp_path, binary=previous_executable("--0.10"))
-    try:
-        old, (new, _) = cluster.start().leader_and_others()
-        allow_issuer(old, job_issuer)
-        old.client().create_secret(Name=SECRET, SecretString=VALUE)
-        new.kill()
-        new.binary = executable()
-        new.start(same_port=True)
-        cluster.wait_until_healthy()
-        repository = Repository(new, job_issuer)
-        for source in (new, old):
-            repository.sts = source.client(service="sts")
-            credentials = repository.assume()
-            for member in cluster.nodes:
-                read = client_with_credentials(member, credentials).get_secret_value
-                assert read(SecretId=SECRET)["SecretString"] == VALUE
-    finally:
-        cluster.end()

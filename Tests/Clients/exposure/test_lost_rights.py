@@ -276,7 +276,7 @@ def test_restore_ends_an_approval_that_the_backup_lacks(provider, database, tmp_
         stack.callback(snapshot.end)
         Person(node, provider, approvers).approve(person.request(requested))
         session = stack.enter_context(Session(database, read_login(person.sm, requested)))
-        copy = snapshot.restore(None, *SHORT).start()
+        copy = snapshot.restore(*SHORT).start()
         with runner_for(copy, database):
             command_output(copy, "rotation", "resume")
             wait_until_closed({"requested": session})

@@ -15,11 +15,11 @@ from support.copies import OldSnapshot, command_output
 from support.databases import SERVERS, Database, PostgreSQL
 from support.exposure import known, offboard, store_login, version_count
 from support.findings import findings_with_code
-from support.functions import command, register, rotation, wait_for_event
+from support.functions import command, rotation
 from support.grants import GrantedUser, OnRequest, Person, call, put_grant
 from support.keys import SHORT
 from support.marks import LONG
-from support.node import Node, executable, new_name, new_value
+from support.node import Node, new_name, new_value
 from support.operator import conclave
 from support.personal_logins import (
     Session,
@@ -30,7 +30,6 @@ from support.personal_logins import (
     read_login,
 )
 from support.regions import AWAY, Regions, share_accounts
-from support.release import previous_executable
 from support.runner import running_runner
 from support.sign_in import enable
 from support.switch_over import switch_over
@@ -340,7 +339,7 @@ def test_refused_password_holds_no_rotation_after_a_restore(own_node, database, 
         assert command(own_node, "secret", "rotate", secret).returncode == 0
     try:
         with Session(database, read_login(own_node.client(), secret)) as session:
-            copy = snapshot.restore(None, *SHORT).start()
+            copy = snapshot.restore(*SHORT).start()
             assert is_refused(database, read_login(copy.client(), secret))
             with runner_for(copy, database):
                 assert not json.loads(command_output(copy, "rotation", "resume", "--format", "json")).get(
@@ -402,31 +401,6 @@ def test_approvals_before_and_after_a_switch_over(provider, database, tmp_path):
         for node in regions.nodes:
             node.kill()
         regions.end()
-
-
-@LONG
-@ONLY_POSTGRESQL
-def test_runner_of_the_last_release_changes_nothing(own_node, database, monkeypatch):
-    folder = new_name("folder")
-    secret = f"{folder}/person"
-    with runner_for(own_node, database):
-        login = add_person(own_node, create_function(own_node, database, folder), secret)
-    with monkeypatch.context() as patch:
-        patch.setenv("CONCLAVE_BINARY", previous_executable("--0.11"))
-        with runner_for(own_node, database):
-            version = own_node.client().rotate_secret(SecretId=secret)["VersionId"]
-            assert "This runner has no function" in wait_for_event(own_node, secret, version, "stepFailed")["Detail"]
-    assert database.accepts(login)
-
-
-@LONG
-def test_function_is_refused_until_the_upgrade_is_finished(make_node):
-    node = make_node(binary=previous_executable("--0.11")).start()
-    assert "held" in conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).stdout
-    node.stop()
-    node.binary = executable()
-    with pytest.raises(ClientError, match=r"Personal logins need release 0\.12\.0"):
-        register(node.start(), "conclave.mysql-personal-user")
 
 
 def test_function_needs_its_role_and_its_administrator(server):

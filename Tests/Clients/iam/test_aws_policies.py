@@ -1,4 +1,4 @@
-"""AWS-managed policies: which exist, what they allow, and when nodes on the previous release block their use."""
+"""AWS-managed policies: which exist, and what they allow."""
 
 from __future__ import annotations
 
@@ -9,25 +9,17 @@ from pathlib import Path
 
 import pytest
 
-from support.functions import TRUST, policy
 from support.keys import Identity, make_key, outcome, user
 from support.marks import LONG
 from support.node import executable, new_name, new_value
 from support.operator import conclave
-from support.refusals import refusal
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("iam")
 
 AWS = "arn:aws:iam::aws:policy/"
 DENIED = "AccessDeniedException"
-
-
-@pytest.fixture
-def last_release() -> str:
-    return previous_executable("--0.8")
 
 
 def manual_section(page: str, heading: str) -> str:
@@ -142,87 +134,6 @@ def test_deny_all_overrides_administrator_access(node, secret):
         )
         == DENIED
     )
-
-
-def test_new_policies_require_a_completed_upgrade(make_node, last_release):
-    node = make_node(binary=last_release).start()
-    assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
-    node.kill()
-    node.binary = executable()
-    iam = node.start(same_port=True).client(service="iam")
-    attachment = {
-        "UserName": user_with_policies(node, "IAMReadOnlyAccess").credentials["UserName"],
-        "PolicyArn": AWS + "ReadOnlyAccess",
-    }
-    words = ["ReadOnlyAccess can be used once the upgrade to release 0.9.0 is complete"]
-    with refusal("InvalidInput", containing=words):
-        iam.attach_user_policy(**attachment)
-    with refusal("InvalidInput", containing=words):
-        iam.create_role(
-            RoleName="r", AssumeRolePolicyDocument=policy(TRUST), PermissionsBoundary=AWS + "ReadOnlyAccess"
-        )
-    with refusal("MalformedPolicyDocument", containing=words):
-        node.client(service="sts").get_federation_token(Name="nn", PolicyArns=[{"arn": AWS + "ReadOnlyAccess"}])
-    assert conclave("cluster", "upgrade", "--activate", "--data-dir", node.data).returncode == 0
-    wait_for(
-        lambda: outcome(iam.attach_user_policy, **attachment) == "ok", ARRIVES_SECONDS, "the policy to be attached"
-    )
-
-
-@LONG
-def test_new_policies_require_regions_sharing_the_account_to_upgrade(tmp_path, last_release):
-    regions = Regions(tmp_path, away_binary=last_release)
-    try:
-        home = regions.home
-        away = regions.away
-        iam = regions.home.client(service="iam")
-        regions.region_command(away, "accounts", "follow", HOME)
-        regions.region_command(home, "accounts", "share", AWAY)
-        somebody = user(home)
-        attachment = {"UserName": somebody.credentials["UserName"], "PolicyArn": AWS + "ReadOnlyAccess"}
-        with refusal("InvalidInput", containing=[f"once the region {AWAY}, which shares this account"]):
-            iam.attach_user_policy(**attachment)
-        away.kill()
-        away.binary = executable()
-        regions.start(away)
-        wait_for(
-            lambda: outcome(iam.attach_user_policy, **attachment) == "ok",
-            2 * ARRIVES_SECONDS,
-            "the region to report its upgrade",
-        )
-        wait_for(
-            lambda: outcome(client(away, somebody, "secretsmanager").list_secrets) == "ok",
-            ARRIVES_SECONDS,
-            "the policy to count there",
-        )
-    finally:
-        regions.end()
-
-
-@LONG
-def test_accounts_using_new_policies_cannot_be_shared_with_the_previous_release(tmp_path, last_release):
-    regions = Regions(tmp_path, away_binary=last_release)
-    try:
-        home = regions.home
-        away = regions.away
-        iam = regions.home.client(service="iam")
-
-        def share() -> subprocess.CompletedProcess:
-            return conclave("region", "accounts", "share", AWAY, "--data-dir", home.data)
-
-        name = user_with_policies(home, "ReadOnlyAccess").credentials["UserName"]
-        done = share()
-        assert done.returncode != 0 and "uses the policy ReadOnlyAccess" in done.stderr
-        iam.detach_user_policy(UserName=name, PolicyArn=AWS + "ReadOnlyAccess")
-        iam.put_user_permissions_boundary(UserName=name, PermissionsBoundary=AWS + "SecurityAudit")
-        done = share()
-        assert done.returncode != 0 and "uses the policy SecurityAudit" in done.stderr
-        away.kill()
-        away.binary = executable()
-        regions.start(away)
-        wait_for(lambda: share().returncode == 0, 2 * ARRIVES_SECONDS, "the region to finish its upgrade")
-    finally:
-        regions.end()
 
 
 @LONG

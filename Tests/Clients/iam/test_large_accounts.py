@@ -16,7 +16,7 @@ from support.node import new_name
 
 pytestmark = [pytest.mark.about("iam"), LONG]
 
-# Maximum ratio of the large account's cost to the small account's. Equal cost is 1; release 0.8.0 has 2 or more.
+# Maximum ratio of the large account's cost to the small account's. Equal cost is 1.
 RATIO_MAX = 1.6
 ALLOW = policy({"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"})
 

@@ -14,10 +14,9 @@ from support.denials import EVERYTHING, deny
 from support.functions import Invocation, make_role, policy, register, wait_for_event
 from support.identities import client_with_credentials
 from support.keys import Identity, outcome, user
-from support.node import Node, executable, new_name, new_value
+from support.node import Node, new_name, new_value
 from support.operator import conclave
 from support.refusals import refusal
-from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("iam")
@@ -237,18 +236,12 @@ def test_add_permission_rejects_a_nonexistent_principal(node, principal):
         allow_get_function(node, register(node), principal)
 
 
-def test_function_policy_from_an_older_release_still_works(make_node):
-    old = previous_executable("--0.8")
-    node = make_node(binary=old).start()
-    function = register(node)
-    who = user(node)
-    allow_get_function(node, function, who.arn)
-    before = principals(node, function)
-    node.stop()
-    node.binary = executable()
-    node.start()
+def test_function_policy_of_0_8_0_still_works(stored_case):
+    case = stored_case("policies")
+    node, function = case.nodes[0].start(), case.recorded["function"]
     allow_get_function(node, function, user(node).arn)
-    assert (get_function_outcome(node, who.credentials, function), principals(node, function)[:2]) == ("ok", before)
+    assert get_function_outcome(node, case.recorded["credentials"], function) == "ok"
+    assert principals(node, function)[:2] == case.recorded["principals"]
 
 
 # ---------------------------------------------------------------- function credentials

@@ -4,22 +4,19 @@ apply are refused.
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Any
 
 import pytest
 
-from support.findings import WATCHED, findings_with_code, wait_for_finding, wait_for_no_finding
+from support.findings import findings_with_code, wait_for_finding, wait_for_no_finding
 from support.functions import policy
 from support.identities import client_with_credentials
 from support.identity_provider import IdentityProvider
 from support.keys import outcome, user
 from support.marks import LONG
-from support.node import ACCOUNT, START_SECONDS, Node, executable, new_name
+from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave
 from support.refusals import refusal
-from support.release import previous_executable
-from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("iam")
 
@@ -37,16 +34,16 @@ def signer(tmp_path_factory: pytest.TempPathFactory) -> IdentityProvider:
 
 
 class Issuer:
-    """An OIDC provider that is registered on the node together with its signing keys."""
+    """An OIDC provider that is registered on the node together with its signing keys. With `arn`, it exists."""
 
-    def __init__(self, node: Node, signer: IdentityProvider, name: str | None = None) -> None:
+    def __init__(self, node: Node, signer: IdentityProvider, name: str | None = None, arn: str | None = None) -> None:
         self.node = node
         self.signer = signer
         self.name = name or new_host()
-        made = node.client(service="iam").create_open_id_connect_provider(
-            Url=f"https://{self.name}", ClientIDList=["sts.amazonaws.com"]
+        create = node.client(service="iam").create_open_id_connect_provider
+        self.arn = (
+            arn or create(Url=f"https://{self.name}", ClientIDList=["sts.amazonaws.com"])["OpenIDConnectProviderArn"]
         )
-        self.arn = made["OpenIDConnectProviderArn"]
         done = conclave("access", "provider-keys", self.arn, signer.key_set, "--data-dir", node.data)
         assert done.returncode == 0, done.stderr
 
@@ -291,19 +288,14 @@ def test_trust_policy_for_a_public_issuer_must_restrict_callers(node, provider, 
 
 
 @LONG
-def test_stored_providers_and_trust_policies_survive_the_upgrade(make_node, signer, tmp_path: Path):
-    old = previous_executable("--0.8")
-    node = make_node(tmp_path, binary=old, options=WATCHED).start()
-    entra, github, google = (Issuer(node, signer, name) for name in ("sts.example.org/tenant/", GITHUB, GOOGLE))
-    assert entra.arn == f"{PROVIDERS}sts.example.org/tenant"
-    role = new_role(
-        node,
-        statement("Allow", entra.arn),
-        statement("Deny", entra.arn, {"StringEquals": {"sts.example.org/tenant:sub": "one"}}),
-        statement("Deny", entra.arn + "/", {"StringEquals": {"sts.example.org/tenant/:sub": "two"}}),
+def test_stored_providers_and_trust_policies_survive_the_upgrade(stored_case, signer):
+    case = stored_case("policies")
+    node = case.nodes[0].start()
+    iam = node.client(service="iam")
+    entra, github, google = (
+        Issuer(node, signer, name, PROVIDERS + name.rstrip("/")) for name in ("sts.example.org/tenant/", GITHUB, GOOGLE)
     )
-    unrestricted = new_role(node, statement("Allow", github.arn))
-    dormant = new_role(node, statement("Allow", GOOGLE))
+    role, unrestricted, dormant = case.recorded["roles"]
 
     def check(issuer: Issuer) -> None:
         assert [issuer.answer(role, sub=subject) for subject in ("app", "one", "two")] == [
@@ -312,10 +304,6 @@ def test_stored_providers_and_trust_policies_survive_the_upgrade(make_node, sign
             "AccessDenied",
         ]
 
-    assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
-    assert node.stop() == 0
-    node.binary = executable()
-    iam = node.start(same_port=True).client(service="iam")
     check(entra)
     assert [github.answer(unrestricted), google.answer(dormant)] == ["ok", "AccessDenied"]
     assert wait_for_finding(node, "role-public", unrestricted)["severity"] == "critical" and not findings_with_code(
@@ -324,17 +312,6 @@ def test_stored_providers_and_trust_policies_survive_the_upgrade(make_node, sign
     restricted = policy(statement("Allow", github.arn, {"StringLike": {f"{GITHUB}:sub": "repo:acme/*"}}))
     iam.update_assume_role_policy(RoleName=unrestricted.split("/")[-1], PolicyDocument=restricted)
     wait_for_no_finding(node, "role-public")
-    # While a rollback is still possible, providers are created in the old release's format.
-    assert Issuer(node, signer, "held.example.org/").arn == f"{PROVIDERS}held.example.org"
-    with refusal("ValidationError", containing=["upgrade to release 0.9.0"]):
-        iam.create_open_id_connect_provider(Url="https://held.example.org:8443")
-
-    assert conclave("cluster", "upgrade", "--activate", "--data-dir", node.data).returncode == 0
-    wait_for(
-        lambda: outcome(iam.create_open_id_connect_provider, Url="https://held.example.org:8443") == "ok",
-        START_SECONDS,
-        "the new level",
-    )
     iam.delete_open_id_connect_provider(OpenIDConnectProviderArn=entra.arn + "/")
     again = Issuer(node, signer, entra.name)
     assert again.arn == entra.arn + "/"

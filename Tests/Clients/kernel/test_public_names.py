@@ -9,8 +9,7 @@ import pytest
 from support.cluster import Cluster
 from support.findings import SECONDS, findings_with_code, warnings
 from support.marks import LONG
-from support.node import Node, executable
-from support.release import previous_executable
+from support.node import Node
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("kernel"), pytest.mark.timeout(240)]
@@ -22,9 +21,9 @@ CODE = "public-name-missing"
 def make_cluster(tmp_path):
     made = []
 
-    def make(binary=None):
+    def make():
         """One node with the public name."""
-        cluster = NamedCluster(tmp_path, binary)
+        cluster = NamedCluster(tmp_path)
         made.append(cluster)
         return cluster.start(1)
 
@@ -95,17 +94,3 @@ def test_a_node_with_other_names_is_reported_until_its_fix_is_followed(make_clus
     wait_for(lambda: not warnings(first), SECONDS, "all to be well", every=0.5)
     assert not findings_with_code(third, CODE)
     assert public_names(cluster.join()) == {NAME}
-
-
-@LONG
-def test_a_node_that_joins_an_older_cluster_inherits_after_the_upgrade(make_cluster):
-    cluster = make_cluster(previous_executable("--last"))
-    first, cluster.binary = cluster.nodes[0], None
-    second = cluster.join()
-    cluster.wait_until_healthy()
-    assert public_names(second) == set() and "set tls-names" in second.log.read_text()
-    restart(second)
-
-    first.binary = executable()
-    restart(first)
-    wait_for(lambda: public_names(second) == {NAME}, SECONDS, "the names", every=0.2)

@@ -12,15 +12,20 @@ import pytest
 from harness.program import read_status
 from harness.state_file import PAGE_BYTES, StateFile
 from support import audit, findings
-from support.cluster import Cluster
-from support.damage import VALUE, create_access_fixture, damage_report, hide_resource_policy, wait_until_repaired
+from support.damage import (
+    VALUE,
+    AccessFixture,
+    create_access_fixture,
+    damage_report,
+    hide_resource_policy,
+    wait_until_repaired,
+)
 from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
 from support.keys import SHORT
 from support.load import Load
 from support.marks import IS_LONG, LONG
-from support.node import START_SECONDS, executable, new_name
+from support.node import START_SECONDS, new_name
 from support.operator import conclave, refusal
-from support.release import previous_executable
 from support.running import running_cluster
 from support.waiting import wait_for
 from test_ops import is_healthy
@@ -365,43 +370,34 @@ def hide_the_policy(node):
 @LONG
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("damage", [hide_resource_policy, hide_the_policy])
-def test_damaged_majority_does_not_overwrite_the_intact_node_during_an_upgrade(tmp_path, damage):
-    cluster = Cluster(tmp_path, binary=previous_executable("--0.9"), options=WATCHED)
-    try:
-        good, *bad = cluster.start().nodes
-        guarded = create_access_fixture(good)
-        number = cluster.number(good)
-        for node in cluster.nodes:
-            guarded.check(node)
-        for node in cluster.nodes:
-            assert node.stop() == 0
-            node.binary = executable()
-        for node in bad:
-            damage(node)
-        for node in cluster.nodes:
-            node.start(same_port=True, wait=False)
-        if damage is hide_the_policy:
-            assert "The minority answers no clients" in wait_for_finding(bad[0], "state-differs")["text"]
-            assert guarded.answer(good, guarded.root) == "503" and not any(map(damage_report, cluster.nodes))
-            assert verify_results(good)[number] == ("passed", "differs")
-            assert good.stop() == 0
-            good.start(same_port=True, wait=False)
-            assert (
-                wait_for(lambda: guarded.answer(good, guarded.root).replace("down", ""), START_SECONDS, "an answer")
-                == "503"
-            )
-            wait_for(
-                lambda: "serves no clients until" in verify(good, "--repair-from", number).stdout,
-                START_SECONDS,
-                "the plan",
-                every=0.3,
-            )
-            assert verify(good, "--repair-from", number, "--accept-data-loss").returncode == 0
-        for node in bad:
-            wait_until_repaired(node)
-        cluster.wait_until_healthy()
-        for node in cluster.nodes:
-            guarded.check(node)
-        assert not damage_report(good) and verify(good).returncode == 0
-    finally:
-        cluster.end()
+def test_damaged_majority_does_not_overwrite_the_intact_node_during_an_upgrade(stored_case, damage):
+    case = stored_case("three-nodes")
+    (good, *bad), number = case.nodes, 1
+    guarded = AccessFixture.from_keys(good, case.recorded["keys"])
+    for node in bad:
+        damage(node)
+    cluster = case.start_cluster(*case.nodes)
+    if damage is hide_the_policy:
+        assert "The minority answers no clients" in wait_for_finding(bad[0], "state-differs")["text"]
+        assert guarded.answer(good, guarded.root) == "503" and not any(map(damage_report, cluster.nodes))
+        assert verify_results(good)[number] == ("passed", "differs")
+        assert good.stop() == 0
+        good.start(wait=False)
+        assert (
+            wait_for(lambda: guarded.answer(good, guarded.root).replace("down", ""), START_SECONDS, "an answer")
+            == "503"
+        )
+        wait_for(
+            lambda: "serves no clients until" in verify(good, "--repair-from", number).stdout,
+            START_SECONDS,
+            "the plan",
+            every=0.3,
+        )
+        assert verify(good, "--repair-from", number, "--accept-data-loss").returncode == 0
+    for node in bad:
+        wait_until_repaired(node)
+    cluster.wait_until_healthy()
+    for node in cluster.nodes:
+        node.wait_until_serving()
+        guarded.check(node)
+    assert not damage_report(good) and verify(good).returncode == 0

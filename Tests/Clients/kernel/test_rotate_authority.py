@@ -26,8 +26,8 @@ from support.keyring import Keys, decrypt_prefix
 from support.marks import LONG
 from support.node import START_SECONDS, Node, new_name, new_token, new_value
 from support.operator import conclave, refusal
-from support.regions import AWAY, HOME, Regions
-from support.release import FIXTURES, previous_executable, state_hashes_match, unpack
+from support.regions import AWAY, HOME
+from support.release import FIXTURES, state_hashes_match, unpack
 from support.running import running_regions
 from support.waiting import wait_for
 from support.wire import tls_context
@@ -356,22 +356,6 @@ def test_ca_rotation_works_with_an_outbound_only_region(tmp_path, make_node):
 
 
 @LONG
-def test_old_ca_stays_while_a_region_runs_an_older_release(tmp_path, value):
-    regions = Regions(tmp_path, away_binary=previous_executable("--0.8"))
-    try:
-        rotate(regions.home, "--no-wait")
-        wait_for_rotation_status(regions.home, waiting_for_nodes=[])
-        regions.create_replicated("meanwhile", value)
-        assert f"lock out region {AWAY}" in rotate_error(regions.home, "--finish")
-        regions.away.stop()
-        regions.away.binary = regions.home.binary
-        regions.start(regions.away)
-        rotate(regions.home)
-    finally:
-        regions.end()
-
-
-@LONG
 def test_both_cas_survive_key_rotation_and_restore_between_the_steps(own_node, tmp_path):
     rotate(own_node)
     both = authorities(own_node)
@@ -402,15 +386,12 @@ def test_the_survivor_of_a_lost_majority_finishes_the_rotation(own_cluster):
     )
 
 
-def test_ca_rotation_is_refused_until_the_upgrade_is_active(tmp_path):
+def test_ca_of_an_old_data_directory_can_be_rotated(tmp_path):
     unpack(FIXTURES / "0.8.0.tar.xz", tmp_path)
     node = Node(tmp_path)
     node.secret_access_key = (tmp_path / "access-key").read_text()
-    admin_output(node, "cluster", "upgrade", "--hold")
     try:
-        assert "every node runs release 0.9.0" in rotate_error(node.start())
-        admin_output(node, "cluster", "upgrade", "--activate")
-        rotate(node)
+        rotate(node.start())
         assert len(authorities(node)) == 2
     finally:
         node.end()

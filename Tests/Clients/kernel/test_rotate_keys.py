@@ -114,11 +114,8 @@ def test_data_of_the_first_release_can_be_rekeyed_after_the_upgrade(tmp_path):
     recorded = unpack(min(FIXTURES.glob("*.tar.xz")), tmp_path)
     node = Node(tmp_path)
     node.secret_access_key = (tmp_path / "access-key").read_text()
-    admin_output(node, "cluster", "upgrade", "--hold")
     try:
-        assert "upgrade" in refusal(conclave("operator", "rotate-keys", "--data-dir", node.start().data))
-        admin_output(node, "cluster", "upgrade", "--activate")
-        rotate(node)
+        rotate(node.start())
         found = as_json(all_secrets(node.client()))
         assert all(found[name] == secret for name, secret in recorded["contents"].items() if "values" in secret)
     finally:

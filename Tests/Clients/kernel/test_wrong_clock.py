@@ -25,9 +25,8 @@ from support.cluster import Cluster
 from support.findings import wait_for_finding, wait_for_no_finding
 from support.marks import LONG
 from support.metrics import metrics
-from support.node import START_SECONDS, Node, executable, new_name, new_value, with_options
+from support.node import START_SECONDS, Node, new_name, new_value, with_options
 from support.operator import conclave, refusal
-from support.release import previous_executable
 from support.running import running_cluster
 from support.seals import open_node, operator, wait_until
 from support.waiting import wait_for
@@ -274,31 +273,6 @@ def test_two_nodes_with_different_clocks_serve_reads_and_report_the_dispute(tmp_
             wait_for_finding(right, "clocks-disputed")
         wait_for_no_finding(right, "clocks-disputed")
         right.client().put_secret_value(SecretId=name, SecretString=new_value())
-
-
-@LONG
-def test_nodes_of_the_previous_release_count_in_clock_comparisons(tmp_path):
-    old = previous_executable("--0.8")
-    cluster = Cluster(tmp_path, binary=old)
-    try:
-        new = cluster.start().nodes[0]
-        new.kill()
-        new.binary = executable()
-        start_with_fake_clock(new)
-        cluster.wait_until_healthy()
-        new.client().create_secret(Name=new_name(), SecretString=new_value())
-        lead = ("cluster", "transfer-leader", "--to", cluster.number(new), "--data-dir", new.data)
-        wait_for(lambda: conclave(*lead).returncode == 0, START_SECONDS, "the upgraded node to lead", every=0.2)
-        with skewed_clock(new, 8):
-            wait_for(lambda: cluster.leader() is not new, 30, "an old node to lead", every=0.2)
-            assert (
-                new.call(
-                    "CreateSecret", {"Name": new_name(), "ClientRequestToken": "8" * 32, "SecretString": "x"}
-                ).status
-                == 503
-            )
-    finally:
-        cluster.end()
 
 
 def test_health_is_not_ok_before_the_api_listens(make_node):

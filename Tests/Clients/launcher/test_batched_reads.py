@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 
 from support.admin import admin_json
-from support.audit import AUDITED, assert_not_stored, records
+from support.audit import assert_not_stored, records
 from support.denials import signed_call
 from support.exposure import known
 from support.functions import policy
@@ -15,9 +15,8 @@ from support.grants import OnRequest, access
 from support.keys import make_key, user
 from support.launched import program_variables, startup_error, store
 from support.marks import LONG, long_cases
-from support.node import Node, new_name, new_value
+from support.node import new_name, new_value
 from support.operator import conclave
-from support.release import previous_executable
 
 pytestmark = pytest.mark.about("launcher", "agent", "secretsmanager", "parameterstore")
 
@@ -87,17 +86,10 @@ def test_named_values_are_batched_after_the_first(runner_server, tmp_path, kind,
 
 
 @LONG
-@pytest.mark.parametrize("cause", ["deny", "last release"])
-def test_single_reads_leave_no_refusal(runner_server, tmp_path, request, cause):
-    if cause == "last release":
-        runner_server = Node(tmp_path / "old", binary=previous_executable("--0.11"), options=AUDITED)
-        request.addfinalizer(runner_server.end)
-        runner_server.init()
-        runner_server.start()
+def test_single_reads_leave_no_refusal(runner_server):
     secrets, parameters = Application(runner_server), Application(runner_server, kind="parameter")
     for app in (secrets, parameters):
-        if cause == "deny":
-            app.add_policy(DENY_BATCHES)
+        app.add_policy(DENY_BATCHES)
         app.assert_reads("env")
     secrets.assert_reads("folder")
     assert (secrets.calls(), parameters.calls()) == ({"SearchSecrets": 1, GET: 8}, {"GetParameter": 4})

@@ -20,10 +20,9 @@ from support.grants import OnRequest
 from support.keys import SHORT
 from support.marks import LONG
 from support.metrics import metrics
-from support.node import Node, executable, new_value
+from support.node import Node, new_value
 from support.notifications import SECONDS, Receiver, notify, running_receiver
 from support.operator import conclave, refusal
-from support.release import previous_executable
 from support.sign_in import enable
 from support.waiting import wait_for
 
@@ -119,23 +118,6 @@ def test_bad_input_is_refused_without_quoting_the_url(own_node, receiver, tmp_pa
     assert "exists" in refusal(add(url))
     assert "--ca-file" in refusal(conclave("notify", "test", "ops", "--data-dir", own_node.data))
     assert receiver.posts == []
-
-
-@LONG
-def test_add_is_refused_until_the_upgrade_is_finished(make_node, receiver):
-    node = make_node(binary=previous_executable("--0.9")).start()
-    run(node, "cluster", "upgrade", "--hold")
-    node.stop()
-    node.binary = executable()
-    node.start(same_port=True)
-
-    receiver.url_file.write_text(f"https://{receiver.host}{receiver.path}\n")
-    done = conclave("notify", "add", "ops", "--kind", "slack", "--url-file", receiver.url_file, "--data-dir", node.data)
-    assert "the upgrade is held" in refusal(done)
-    assert notify(node, "list")["receivers"] == []
-
-    run(node, "cluster", "upgrade", "--activate")
-    assert receiver.add_to(node)["name"] == "ops"
 
 
 @LONG

@@ -11,20 +11,18 @@ from typing import Any
 
 import pytest
 
-from harness.program import read_status
 from support import findings
 from support.admin import admin_output
 from support.audit import AUDITED, records, wait_for_records
 from support.audit_sink import running_sink
 from support.certificates import Authority
-from support.cluster import Cluster
 from support.costs import signer
 from support.explain import explain
 from support.files import read_files
 from support.keys import Identity, make_key, outcome, user
 from support.marks import LONG
 from support.metrics import metrics
-from support.node import MARKER, START_SECONDS, Node, executable, new_name
+from support.node import MARKER, Node, new_name
 from support.operator import conclave
 from support.parameters import (
     User,
@@ -40,7 +38,6 @@ from support.parameters import (
     tag_list,
     tags,
 )
-from support.release import LEVEL, previous_executable
 from support.running import running_node
 from support.waiting import wait_for
 from support.watch import Watcher
@@ -306,51 +303,10 @@ def test_one_watch_cursor_covers_secrets_and_readable_parameters(node, ssm):
 
 
 @LONG
-@pytest.mark.timeout(300)
-def test_parameters_can_be_written_once_every_node_has_the_new_release(tmp_path):
-    last = previous_executable("--0.8")
-    cluster = Cluster(tmp_path, binary=last)
-    new = executable()
-    name = new_path()
-
-    def upgrade(node: Node) -> Any:
-        assert node.stop() == 0
-        node.binary = new
-        node.start(same_port=True)
-        cluster.wait_until_healthy()
-        return node.client(service="ssm")
-
-    try:
-        first, second = cluster.start(2).nodes
-        second.client().create_secret(Name="kept", SecretString="value")
-        ssm = upgrade(first)
-        assert outcome(ssm.put_parameter, Name=name, Value="v", Type="String") == "UnknownOperationException"
-        assert (
-            outcome(ssm.get_parameter, Name=name) == "ParameterNotFound" and all_pages(ssm, "describe_parameters") == []
-        )
-        assert get(ssm, "/aws/reference/secretsmanager/kept")["Value"] == "value"
-        other = upgrade(second)
-        wait_for(
-            lambda: all(read_status(node.data)["level"] == LEVEL for node in cluster.nodes),
-            START_SECONDS,
-            "the upgrade to end",
-            every=0.2,
-        )
-        for writer, reader in ((ssm, other), (other, ssm)):
-            assert put(writer, name, Type="SecureString") == get(reader, name)["Value"]
-    finally:
-        cluster.end()
-
-
-@LONG
-def test_string_list_whose_pattern_requires_a_comma_stays_writable_after_upgrade(make_node):
-    node = make_node(binary=previous_executable("--0.9")).start()
+def test_string_list_whose_pattern_requires_a_comma_stays_writable_after_upgrade(stored_case):
+    ssm = stored_case("without-checksums").nodes[0].start().client(service="ssm")
     pair = "^[0-9]+,[0-9]+$"
     mismatch = "ParameterPatternMismatchException"
-    put(node.client(service="ssm"), "/pair", Type="StringList", Value="80,443", AllowedPattern=pair)
-    node.stop()
-    node.binary = executable()
-    ssm = node.start().client(service="ssm")
     put(ssm, "/pair", Type="StringList", Value="81,444")
     # Terraform sends the pattern with each write.
     put(ssm, "/pair", Type="StringList", Value="82,445", AllowedPattern=pair)

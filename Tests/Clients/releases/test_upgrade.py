@@ -1,8 +1,11 @@
-"""Rolling upgrades of a cluster under client load. Nodes can be rolled back for as long as the upgrade is held."""
+"""Rolling upgrades from the last release under load. Nodes can be rolled back for as long as the upgrade is held."""
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pytest
@@ -10,137 +13,208 @@ import pytest
 from harness.network import free_ports
 from harness.program import read_status
 from support import findings
+from support.admin import admin_output
 from support.cluster import Cluster
+from support.functions import register, rotation
 from support.keys import SHORT
 from support.load import Load
 from support.marks import IS_LONG, LONG
-from support.node import START_SECONDS, Node, executable
+from support.node import START_SECONDS, Node, executable, new_name, new_token, new_value
 from support.operator import conclave
-from support.release import LEVEL, RELEASED_LEVEL, VERSION, previous_executable, state_hashes_match, status
+from support.regions import AWAY
+from support.release import LEVEL, RELEASED_LEVEL, VERSION, previous_executable, state_hashes_match
+from support.runner import running_runner
 from support.running import running_cluster
+from support.samples.two_regions import pair_regions, wait_until_delivered
+from support.standby import secret_value, wait_for_value
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("kernel")
-
-# The quick case is the last release of a lower level, because only an upgrade that raises the level can be held.
-RELEASES = [
-    pytest.param((), id="first release", marks=LONG),
-    pytest.param(("--0.9",), id="0.9.0", marks=LONG),
-    pytest.param(("--0.10",), id="0.10.0", marks=LONG),
-]
-if LEVEL > RELEASED_LEVEL:
-    RELEASES += [pytest.param(("--last",), id="last release"), pytest.param(("--0.11",), id="0.11.0", marks=LONG)]
-else:
-    RELEASES += [pytest.param(("--0.11",), id="last release"), pytest.param(("--last",), id="same level", marks=LONG)]
+pytestmark = pytest.mark.about("kernel", "replicas", "rotation")
 
 
-@pytest.fixture(scope="module", params=RELEASES)
-def old_executable(request: pytest.FixtureRequest) -> str:
-    return previous_executable(*request.param)
+class Standby(Cluster):
+    """A cluster in another region, with the root key of its primary."""
+
+    def __init__(self, primary: Cluster) -> None:
+        super().__init__(primary.directory / "standby", primary.binary, findings.WATCHED)
+        self._secret_access_key = primary.nodes[0].secret_access_key
+
+    def _place(self) -> Node:
+        node = super()._place()
+        node.region, node.secret_access_key = AWAY, self._secret_access_key
+        return node
 
 
 @pytest.fixture
-def cluster(tmp_path: Path, old_executable: str) -> Iterator[Cluster]:
-    """A cluster whose nodes all run the older release."""
-    with running_cluster(tmp_path, binary=old_executable, options=findings.WATCHED) as made:
+def primary(tmp_path: Path) -> Iterator[Cluster]:
+    """Three nodes of the last release."""
+    with running_cluster(tmp_path, binary=previous_executable(), options=findings.WATCHED) as made:
         yield made
 
 
-def change_release(cluster: Cluster, node: Node, binary: str, load: Load) -> None:
-    assert node.stop() == 0, node.log_tail()
-    node.binary = binary
-    node.start(same_port=True, options=SHORT if binary == executable() and not IS_LONG else ())
-    cluster.wait_until_healthy()
-    load.goes_on()
+@pytest.fixture
+def standby(primary: Cluster) -> Iterator[Cluster]:
+    """Three more, which get all secrets of the primary."""
+    made = Standby(primary)
+    try:
+        pair_regions(primary.nodes[0], made.start().nodes[0])
+        admin_output(primary.nodes[0], "region", "standby", "add", AWAY)
+        yield made
+    finally:
+        made.end()
+
+
+@contextmanager
+def reading(standby: Cluster, name: str, value: str) -> Iterator[None]:
+    """Reads the secret throughout the block, with boto3's retries. No call may fail."""
+    client, is_over = standby.client(), threading.Event()
+
+    def read() -> None:
+        while not is_over.wait(0.1):
+            assert client.get_secret_value(SecretId=name)["SecretString"] == value
+
+    with ThreadPoolExecutor() as pool:
+        reads = pool.submit(read)
+        try:
+            yield
+        finally:
+            is_over.set()
+        reads.result()
+
+
+class Installation:
+    """Both regions and a runner. Clients write to the primary, and a secret rotates during each restart of a node."""
+
+    def __init__(self, primary: Cluster, standby: Cluster, stack: ExitStack) -> None:
+        self.primary, self.standby = primary, standby
+        self._client = primary.client()
+        self._function = register(primary.nodes[0])
+        self._runner = stack.enter_context(ExitStack())
+        self.change_runner(previous_executable())
+        value = new_value()
+        self._client.create_secret(Name="constant", SecretString=value)
+        wait_for_value(standby.nodes[0], "constant", value)
+        stack.enter_context(reading(standby, "constant", value))
+        self.load = Load(primary)
+        stack.callback(self.load.end)
+        self.load.goes_on()
+
+    def change_runner(self, binary: str) -> None:
+        self._runner.close()
+        folder = self.primary.directory / new_name("runner-")
+        self._runner.enter_context(running_runner(self.primary, folder, uses_test_python=False, binary=binary))
+
+    @contextmanager
+    def rotating(self) -> Iterator[None]:
+        """Starts a rotation. After the block, waits until the standby serves its value."""
+        name, version = new_name("rotated/"), new_token()
+        self._client.create_secret(Name=name, SecretString=new_value())
+        self._client.rotate_secret(SecretId=name, RotationLambdaARN=self._function, ClientRequestToken=version)
+        yield
+        node = self.primary.nodes[0]
+        wait_for(lambda: rotation(node, name)["State"] == "idle", 90, "the rotation", every=0.1)
+        current = self._client.get_secret_value(SecretId=name)
+        assert current["VersionId"] == version
+        wait_for_value(self.standby.nodes[0], name, current["SecretString"])
+
+    def change_nodes(self, cluster: Cluster, nodes: list[Node], binary: str) -> None:
+        for node in nodes:
+            with self.rotating():
+                assert node.stop() == 0, node.log_tail()
+                node.binary = binary
+                node.start(same_port=True, options=SHORT if binary == executable() and not IS_LONG else ())
+                cluster.wait_until_healthy()
+            self.load.goes_on()
+            assert read_status(node.data)["level"] == RELEASED_LEVEL
 
 
 def upgrade(node: Node, *options: str) -> str:
-    done = conclave("cluster", "upgrade", *options, "--data-dir", node.data)
-    assert done.returncode == 0, done.stderr
-    return done.stdout
+    return admin_output(node, "cluster", "upgrade", *options)
 
 
-@pytest.mark.timeout(600)
-def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(cluster: Cluster, old_executable: str) -> None:
-    new = executable()
-    first, *_, last = cluster.nodes
-    before = status(new, first)
-    level = before.get("level", 0)
-    release = before["nodes"][0]["version"]
-    # A first-release node cannot process the hold request, but reads the hold file once it restarts with the new
-    # release.
-    assert "held" in upgrade(last, "--hold")
-    load = Load(cluster)
-    load.goes_on()
-    change_release(cluster, first, new, load)
-    output = upgrade(first)
-    assert f"is at release {release}" in output and "Node 1 has" not in output
-    early = conclave("cluster", "upgrade", "--activate", "--data-dir", first.data)
-    if level < LEVEL:
-        assert f"Node 2 has release {release}" in output
-        assert early.returncode == 1 and f"Node 2 has release {release}" in early.stdout
-    else:
-        assert early.returncode == 0 and "The upgrade is finished" in early.stdout
-    assert "held" in upgrade(first, "--hold")
-    for node in cluster.nodes[1:]:
-        change_release(cluster, node, new, load)
-    # Every node now runs the new release, so only the hold has kept the leader from activating the upgrade.
-    wait_for(
-        lambda: read_status(first.data)["upgrade_held"],
-        START_SECONDS,
-        "the first node to hear that the upgrade is held",
-    )
-    assert "--activate" in upgrade(first)
-    load.goes_on()
-    for node in cluster.nodes:
-        change_release(cluster, node, old_executable, load)
-    for node in cluster.nodes:
-        change_release(cluster, node, new, load)
-        seen = status(new, node)
-        assert seen["level"] == level and {row["version"] for row in seen["nodes"]} <= {release, VERSION}
-    if level < LEVEL:
-        assert "nothing to do" in findings.run_advice(findings.wait_for_finding(first, "upgrade-held"))
-        findings.wait_for_no_finding(first, "upgrade-held")
-    else:
-        assert "nothing to do" in upgrade(first, "--activate")
-    load.goes_on()
-    # After a start, a node has no state hash until it applies an entry whose index is a multiple of 64.
-    wait_for(
-        lambda: all("state_hash" in row for row in read_status(last.data)["nodes"]),
-        START_SECONDS,
-        "each node to hash its state",
-        every=0.2,
-    )
-    load.end()
+def assert_upgraded(cluster: Cluster) -> None:
+    last = cluster.nodes[-1]
     wait_for(lambda: state_hashes_match(read_status(last.data)), START_SECONDS, "one state", every=0.2)
-    seen = status(new, last)
+    seen = read_status(last.data)
     assert (seen["level"], [row["version"] for row in seen["nodes"]]) == (LEVEL, [VERSION] * 3)
-    # Verification must report no damage, although the old release has written to checksummed files.
-    assert conclave("cluster", "verify", "--data-dir", last.data).returncode == 0
+    admin_output(last, "cluster", "verify")
     assert not any("state-d" in line["code"] for node in cluster.nodes for line in findings.finding_log_lines(node))
     assert not any((node.data / "state-damage").exists() for node in cluster.nodes)
 
 
+@pytest.mark.timeout(600)
+def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(primary: Cluster, standby: Cluster) -> None:
+    old, new = previous_executable(), executable()
+    first, *others = primary.nodes
+    release = read_status(first.data)["nodes"][0]["version"]
+    with ExitStack() as stack:
+        installation = Installation(primary, standby, stack)
+        for cluster in (primary, standby):
+            assert "held" in upgrade(cluster.nodes[-1], "--hold")
+        installation.change_nodes(primary, [first], new)
+        output = upgrade(first)
+        assert f"is at release {release}" in output and "Node 1 has" not in output
+        assert f"Node 2 has release {release}" in output
+        early = conclave("cluster", "upgrade", "--activate", "--data-dir", first.data)
+        assert early.returncode == 1 and f"Node 2 has release {release}" in early.stdout
+        assert "held" in upgrade(first, "--hold")
+        installation.change_nodes(primary, others, new)
+        installation.change_runner(new)
+        installation.change_nodes(standby, standby.nodes, new)
+        # Everything now runs the new release, so only the hold has kept the leaders from activating the upgrade.
+        for node in (first, standby.nodes[0]):
+            wait_for(lambda node=node: read_status(node.data)["upgrade_held"], START_SECONDS, "the hold to be known")
+            assert "--activate" in upgrade(node)
+
+        # The order lets each release be the primary, the standby and the runner of the other.
+        installation.change_nodes(primary, primary.nodes, old)
+        installation.change_runner(old)
+        installation.change_nodes(standby, standby.nodes, old)
+
+        for cluster in (primary, standby):
+            installation.change_nodes(cluster, cluster.nodes, new)
+            with installation.rotating():
+                assert "nothing to do" in findings.run_advice(
+                    findings.wait_for_finding(cluster.nodes[0], "upgrade-held")
+                )
+                findings.wait_for_no_finding(cluster.nodes[0], "upgrade-held")
+            installation.load.goes_on()
+        with installation.rotating():
+            installation.change_runner(new)
+        # After a start, a node has no state hash until it applies an entry whose index is a multiple of 64.
+        wait_for(
+            lambda: all(
+                "state_hash" in row for it in (primary, standby) for row in read_status(it.nodes[-1].data)["nodes"]
+            ),
+            START_SECONDS,
+            "each node to hash its state",
+            every=0.2,
+        )
+    wait_until_delivered(first)
+    written = installation.load.written
+    assert {name: secret_value(standby.nodes[0], name) for name in written} == written
+    for cluster in (primary, standby):
+        assert_upgraded(cluster)
+
+
 @LONG
-@pytest.mark.parametrize("old_executable", [case for case in RELEASES if case.id != "same level"], indirect=True)
-def test_upgrade_activates_automatically_and_old_releases_cannot_join(cluster: Cluster, old_executable: str) -> None:
-    for node in cluster.nodes:
+def test_upgrade_activates_automatically_and_old_releases_cannot_join(primary: Cluster) -> None:
+    first, second, _ = primary.nodes
+    for node in primary.nodes:
         assert node.stop() == 0
         node.binary = executable()
         node.start(same_port=True)
-        if node is cluster.nodes[0]:
+        if node is first:
             assert f"{VERSION} on node 1" in findings.wait_for_finding(node, "upgrade-unfinished")["text"]
-            assert findings.findings_with_code(cluster.nodes[1], "upgrade-unfinished")
-    findings.wait_for_no_finding(cluster.nodes[0], "upgrade-unfinished")
-    wait_for(lambda: read_status(cluster.nodes[0].data)["level"] == LEVEL, START_SECONDS, "the level to rise")
-    late = Node(cluster.directory / "late", binary=old_executable, port=free_ports(1)[0])
-    token = cluster.run_on_any_node(cluster.program.token)
-    late.start(
-        wait=False, options=["--join", cluster.nodes[0].peer_address], environment={"CONCLAVE_JOIN_TOKEN": token}
-    )
+            assert findings.findings_with_code(second, "upgrade-unfinished")
+    findings.wait_for_no_finding(first, "upgrade-unfinished")
+    wait_for(lambda: read_status(first.data)["level"] == LEVEL, START_SECONDS, "the level to rise")
+    late = Node(primary.directory / "late", binary=previous_executable(), port=free_ports(1)[0])
+    token = primary.run_on_any_node(primary.program.token)
+    late.start(wait=False, options=["--join", first.peer_address], environment={"CONCLAVE_JOIN_TOKEN": token})
     try:
         assert late.process is not None and late.process.wait(START_SECONDS) == 1
         assert "run the same version of conclave on all nodes" in late.log_tail(1)
     finally:
         late.end()
-    cluster.wait_until_healthy()
+    primary.wait_until_healthy()

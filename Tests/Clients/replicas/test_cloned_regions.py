@@ -10,7 +10,6 @@ from support.findings import wait_for_finding, warnings
 from support.marks import LONG
 from support.node import Node
 from support.regions import AWAY, HOME
-from support.release import previous_executable
 from support.resume import (
     resume,
     secret_history,
@@ -24,19 +23,10 @@ pytestmark = pytest.mark.about("replicas")
 
 @LONG
 @pytest.mark.parametrize(
-    ("region", "dialer", "is_older", "release"),
-    [
-        (HOME, "both", True, None),
-        (HOME, "both", False, None),
-        (HOME, HOME, False, None),
-        (AWAY, AWAY, False, None),
-        (HOME, "both", False, "--0.11"),
-        (HOME, "both", False, "--last"),
-    ],
+    ("region", "dialer", "is_older"),
+    [(HOME, "both", True), (HOME, "both", False), (HOME, HOME, False), (AWAY, AWAY, False)],
 )
-def test_clone_neither_displaces_nor_silences_its_original(scene: Scene, region, dialer, is_older, release) -> None:
-    if release:
-        scene.away.binary = previous_executable(release)
+def test_clone_neither_displaces_nor_silences_its_original(scene: Scene, region, dialer, is_older) -> None:
     scene.start(dialer)
     original = scene.home if region == HOME else scene.away
     # A restart ends with a checkpoint, after which an idle cluster's image stays current.

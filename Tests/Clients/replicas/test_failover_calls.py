@@ -15,10 +15,8 @@ from support.grants import Person, call, put_grant
 from support.identities import client_with_credentials
 from support.keys import new_account_root
 from support.marks import LONG
-from support.node import ACCOUNT, executable, new_token
-from support.operator import conclave
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions, share_accounts
-from support.release import previous_executable
+from support.node import ACCOUNT, new_token
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, share_accounts
 from support.running import running_regions
 from support.sign_in import enable
 from support.standby import signing_for, wait_for_value
@@ -333,30 +331,6 @@ def test_a_person_signs_in_and_requests_access(standby, provider):
     assert "Request" in call(moved, lead, "ApproveAccessRequest", RequestId=request)
     assert error_of(moved, "GetSecretValue", {"SecretId": "app/db"}, person) is None
     assert error_of(moved, "GetSecretValue", {"SecretId": "app/own"}, person) == NOT_SERVED
-
-
-@LONG
-def test_calls_wait_for_the_standbys_own_upgrade(tmp_path):
-    old = previous_executable("--0.11")
-    regions = Regions(tmp_path, home_binary=old, away_binary=old)
-    try:
-        away = regions.away
-        share_accounts(regions)
-        regions.region_command(regions.home, "standby", "add", AWAY)
-        create(regions.home, "app/db")
-        wait_for_replicas(away, "app/db")
-        assert conclave("cluster", "upgrade", "--hold", "--data-dir", away.data).returncode == 0
-        away.kill()
-        away.binary = executable()
-        regions.start(away)
-        read = (signing_for(HOME, away), "GetSecretValue", {"SecretId": "app/db"})
-        assert error_of(*read) == "InvalidSignatureException"
-        assert conclave("cluster", "upgrade", "--activate", "--data-dir", away.data).returncode == 0
-        wait_for(lambda: error_of(*read) is None, ARRIVES_SECONDS, "the upgrade")
-    finally:
-        for node in regions.nodes:
-            node.kill()
-        regions.end()
 
 
 @LONG

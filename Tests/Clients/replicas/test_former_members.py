@@ -18,7 +18,6 @@ from support.metrics import metrics
 from support.node import Node
 from support.operator import conclave
 from support.outdated_data import client_command, copy_secret, health, wait_for_health
-from support.release import previous_executable
 from support.snapshots import schedule, wait_until_shipped
 from support.standby import secret_value, wait_for_value
 from support.succession import Scene, put, refusal
@@ -29,11 +28,10 @@ pytestmark = [pytest.mark.about("kernel", "recovery", "replicas"), pytest.mark.t
 RETURNED, SUPERSEDED = "former-members-returned", "cluster-superseded"
 
 
-def three_nodes(scene: Scene, *, is_paired: bool = False, binary: str | None = None) -> tuple[Node, Node, Node]:
+def three_nodes(scene: Scene, *, is_paired: bool = False) -> tuple[Node, Node, Node]:
     """Returns a cluster with the secret `db`. The first node is the one to recover."""
     scene.addresses += [f"127.0.0.1:{port}" for port in free_ports(3)]
     first = scene.home
-    first.binary = binary or first.binary
     if is_paired:
         scene.start()
     else:
@@ -45,7 +43,7 @@ def three_nodes(scene: Scene, *, is_paired: bool = False, binary: str | None = N
 
 
 def join(scene: Scene, member: Node) -> Node:
-    node = scene.join(member, member.binary)
+    node = scene.join(member)
 
     def all_vote() -> bool:
         done = run(member, "cluster", "status", "--format", "json")
@@ -435,47 +433,14 @@ def test_restored_copy_of_a_recovered_cluster_has_no_former_members(scene: Scene
 
 
 @LONG
-def test_former_members_of_the_last_release_keep_running_and_are_fenced_once_upgraded(scene: Scene) -> None:
-    current = scene.home.binary
-    survivor, second, third = three_nodes(scene, binary=previous_executable("--last"))
-    survivor.binary = current
-    lose_and_recover(survivor, second, third)
+def test_majority_outlives_a_survivor_that_0_12_0_has_recovered(stored_case) -> None:
+    survivor, second, third = stored_case("recovered-survivor").nodes
+    survivor.start()
     for node in (second, third):
-        restart(node)
-    assert "upgrade them" in wait_for_text(survivor, RETURNED, "Nodes 2, 3")["advice"]
-    wait_for_more_notices(survivor)
-    for node in (second, third):
-        assert node.is_running and "may be deleted" not in node.log.read_text()
-        node.kill()
-        node.binary = current
-        restart(node)
-    wait_for_text(survivor, RETURNED, "It is superseded")
-    rescue(second, survivor, scene)
-
-    survivor.kill()
-    second.kill()
-    restart(second)
-    assert_refuses_clients(second)
-    wait_for_text(second, SUPERSEDED, "on each node")
-    with pytest.raises(ClientError, match="superseded"):
-        second.client(service="kms").create_key()
-    for node in (second, third):
-        command_output(node, "operator", "resume", "--accept-data-loss")
-        wait_for_health(node, 200)
-
-
-@LONG
-def test_majority_outlives_a_survivor_of_the_last_release(scene: Scene) -> None:
-    current = scene.home.binary
-    survivor, second, third = three_nodes(scene, binary=previous_executable("--last"))
-    lose_and_recover(survivor, second, third)
-    for node in (second, third):
-        node.binary = current
-        restart(node)
+        node.start(wait=False)
     for node in (second, third):
         wait_for_text(node, SUPERSEDED, "stale reads")
-        assert_refuses_clients(node)
-    assert secret_value(second, "late", is_stale=True) == "only here"
+        assert node.is_running and "may be deleted" not in node.log.read_text()
 
 
 @LONG

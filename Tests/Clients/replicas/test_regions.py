@@ -17,7 +17,6 @@ from support.node import ACCOUNT, new_name, new_value
 from support.operator import conclave
 from support.refusals import refusal
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.release import previous_executable
 from support.terminal import run_in_terminal
 from support.waiting import wait_for
 
@@ -429,24 +428,3 @@ def test_restored_region_catches_up_and_deletes_nothing(regions, home, away, tmp
         60,
         "the replicas to be as their primaries",
     )
-
-
-def test_replication_works_with_a_region_on_an_older_release(tmp_path, value):
-    regions = Regions(tmp_path, away_binary=previous_executable("--0.8"))
-    try:
-        new = regions.home.client()
-        old = regions.away.client()
-        kms, key = new_key(regions.home)
-        regions.create_replicated("ours", value, KmsKeyId=key)
-        assert value_of(old, "ours") == value
-        old.create_secret(Name="theirs", SecretString=value, AddReplicaRegions=[{"Region": HOME, "KmsKeyId": key}])
-        wait_for(lambda: value_of(new, "theirs") == value, ARRIVES_SECONDS, "the replica to arrive")
-        kms.disable_key(KeyId=key)
-        old.put_secret_value(SecretId="theirs", SecretString="newer")
-        wait_for(
-            lambda: "can't encrypt" in str(old.describe_secret(SecretId="theirs")),
-            ARRIVES_SECONDS,
-            "the replica to fail",
-        )
-    finally:
-        regions.end()

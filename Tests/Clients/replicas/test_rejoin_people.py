@@ -21,7 +21,6 @@ from support.operator import conclave
 from support.outdated_data import wait_for_health
 from support.personal_logins import Session, add_person, create_function, is_refused, prepared_database, read_login
 from support.regions import AWAY, HOME, share_accounts
-from support.release import previous_executable
 from support.runner import running_runner
 from support.running import running_regions
 from support.sign_in import CONSOLE, Browser, Login, Refused, enable
@@ -238,18 +237,3 @@ def test_a_promotion_ends_the_approvals_of_the_lost_region(tmp_path, provider):
                 resume(away)
                 wait_for(lambda: not session.is_open(), SECONDS, "the personal login's rotation", every=0.3)
             assert kept.is_open()
-
-
-@LONG
-def test_the_plan_warns_while_an_upgrade_is_unfinished(tmp_path, provider):
-    with standby_with_people(tmp_path, provider, home_binary=previous_executable("--last")) as regions:
-        home = regions.home
-        folder = new_folder(home, "db")
-        put_grant(home, Team="readers", Pattern=f"{folder}/*")
-        reader = Person(home, provider, "readers")
-        fail_over(regions)
-        bring_back(regions)
-        assert "Sign-in sessions and access requests here stay valid" in rejoin(regions)
-        assert reader.read(f"{folder}/db") == "ok"
-        offboard(home, reader.email, place="node")
-        assert reader.read(f"{folder}/db") == ENDED

@@ -19,7 +19,6 @@ from support.metrics import metrics
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave, refusal
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.release import previous_executable
 from support.running import running_regions
 from support.waiting import wait_for
 
@@ -47,14 +46,6 @@ def regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Regions]:
 def separate_regions(tmp_path: Path) -> Iterator[Regions]:
     """Two paired regions, each with its own accounts."""
     with running_regions(tmp_path) as made:
-        yield made
-
-
-@pytest.fixture
-def mixed_releases(tmp_path: Path) -> Iterator[Regions]:
-    """Two paired regions, of which the second runs release 0.8."""
-    last = previous_executable("--0.8")
-    with running_regions(tmp_path, away_binary=last) as made:
         yield made
 
 
@@ -217,55 +208,6 @@ def test_overwritten_secret_is_restorable_after_replica_removal_and_key_rotation
         "0",
     )
     assert "no replaced secret has that ARN" in refusal(conclave(*restore))
-
-
-@LONG
-def test_only_root_can_overwrite_in_a_region_on_an_older_release(mixed_releases, name):
-    mixed_releases.away.client().create_secret(Name=name, SecretString="theirs")
-    user_with_policy(mixed_releases.home, ALLOW_ALL).sm.create_secret(Name=name, SecretString="mine", **FORCED_REPLICA)
-    assert (
-        "only the account's root" in settled_status(mixed_releases.home, name)["StatusMessage"]
-        and read(mixed_releases.away, name) == "theirs"
-    )
-    mixed_releases.home.client().replicate_secret_to_regions(SecretId=name, **FORCED_REPLICA)
-    assert (settled_status(mixed_releases.home, name)["Status"], read(mixed_releases.away, name)) == ("InSync", "mine")
-
-
-@LONG
-def test_region_on_an_older_release_cannot_overwrite_a_secret_with_a_deny(mixed_releases):
-    new = mixed_releases.home.client()
-    old = mixed_releases.away.client()
-    statements = {
-        "open": allow_statement(ACCOUNT, "secretsmanager:GetSecretValue"),
-        "guarded": deny("secretsmanager:DeleteSecret", Principal="*"),
-    }
-    for name, statement in statements.items():
-        new.create_secret(Name=name, SecretString="ours")
-        new.put_resource_policy(SecretId=name, ResourcePolicy=policy(statement))
-        old.create_secret(
-            Name=name, SecretString="forced", AddReplicaRegions=[{"Region": HOME}], ForceOverwriteReplicaSecret=True
-        )
-        settled_status(mixed_releases.away, name)
-    assert (read(mixed_releases.home, "open"), read(mixed_releases.home, "guarded")) == ("forced", "ours")
-    assert len(mixed_releases.region_json(mixed_releases.home, "replaced", "list")["secrets"]) == 1
-
-
-@LONG
-def test_callers_own_policies_decide_an_overwrite_while_an_upgrade_is_held(mixed_releases):
-    held = mixed_releases.away
-    assert conclave("cluster", "upgrade", "--hold", "--data-dir", held.data).returncode == 0
-    held.kill()
-    held.binary = mixed_releases.home.binary
-    mixed_releases.start(held)
-    allow_away_region = {**ALLOW_ALL, "Resource": f"arn:aws:secretsmanager:{AWAY}:{ACCOUNT}:secret:*"}
-    for name, statement, expected in (("refused", allow_away_region, "ours"), ("allowed", ALLOW_ALL, "forced")):
-        mixed_releases.home.client().create_secret(Name=name, SecretString="ours")
-        user_with_policy(held, statement).sm.create_secret(
-            Name=name, SecretString="forced", AddReplicaRegions=[{"Region": HOME}], ForceOverwriteReplicaSecret=True
-        )
-        settled_status(held, name)
-        assert read(mixed_releases.home, name) == expected
-    assert not mixed_releases.region_json(held, "rejoin", HOME)["keeps_history"]
 
 
 @LONG

@@ -19,7 +19,6 @@ from support.keys import outcome, user
 from support.marks import LONG
 from support.node import Node, new_name
 from support.regions import AWAY, HOME, THIRD, Regions
-from support.release import previous_executable
 from support.resume import (
     item_names,
     resume,
@@ -31,6 +30,7 @@ from support.resume import (
     write,
 )
 from support.runner import running_runner
+from support.samples.nodes import restore
 from support.standby import secret_value, wait_for_value
 from support.waiting import wait_for
 
@@ -265,18 +265,6 @@ def test_the_commands_of_0_10_0_work_unattended_unless_they_lose_something(regio
 
 
 @LONG
-def test_a_region_on_0_10_0_is_resumed_with_a_warning(tmp_path: Path) -> None:
-    with standbys(tmp_path, away_binary=previous_executable("--0.10")) as regions:
-        with missing_from_backup(regions):
-            pass
-        assert resume(regions.home, "--dry-run")["regions"][0]["state"] == "older_release"
-        done = run(regions.home, "region", "resume", AWAY)
-        assert done.returncode == 0 and "was not compared" in done.stderr
-        write(regions.home, "db", "1")
-        wait_for_values(regions.away, "db", "1")
-
-
-@LONG
 @pytest.mark.parametrize("lagging", [AWAY, THIRD])
 def test_the_newest_of_two_standbys_wins(tmp_path: Path, lagging: str) -> None:
     with standbys(tmp_path, names=(HOME, AWAY, THIRD)) as regions:
@@ -321,29 +309,16 @@ def test_a_second_loss_keeps_the_writes_of_the_first_successor(regions: Regions,
 
 
 @LONG
-def test_a_replica_from_before_the_upgrade_is_taken_only_if_it_is_newer(tmp_path: Path) -> None:
-    with standbys(tmp_path, away_binary=previous_executable("--0.10")) as regions:
-        home, away = regions.home, regions.away
-        for name in ("ahead", "behind", "removed", "tagged"):
-            write(home, name, "1")
-        regions.wait_until_delivered(home)
-        command_output(home, "operator", "snapshot", "save", tmp_path / "early")
-        write(home, "ahead", "2")
-        home.client().tag_resource(SecretId="tagged", Tags=TAGS)
-        home.client(service="ssm").add_tags_to_resource(ResourceType="Parameter", ResourceId="tagged", Tags=TAGS)
-        regions.wait_until_delivered(home)
-        away.kill()
-        home.client().put_resource_policy(SecretId="behind", ResourcePolicy=DENY)
-        delete(home, "removed")
-        command_output(home, "operator", "snapshot", "save", tmp_path / "late")
-        regions.restore(home, tmp_path / "late")
-        assert resume(home, "--dry-run")["regions"][0]["state"] == "unreachable"
-        away.binary = home.binary
-        regions.start(away)
-        wait_for(lambda: resume(home, "--dry-run")["regions"][0]["state"] == "compared", 60, "the upgrade")
-        assert resume(home, "--dry-run")["regions"][0]["taken"] == []
-        regions.restore(home, tmp_path / "early")
-        assert item_names(resume(home, "--yes")["regions"][0]["taken"]) == ["ahead", "tagged"]
+def test_a_replica_from_before_the_upgrade_is_taken_only_if_it_is_newer(stored_case) -> None:
+    home, away = stored_case("old-replicas").nodes
+    restore(home, home, home.directory / "late")
+    assert resume(home.start(), "--dry-run")["regions"][0]["state"] == "unreachable"
+    away.start()
+    wait_for(lambda: resume(home, "--dry-run")["regions"][0]["state"] == "compared", 60, "the upgrade")
+    assert resume(home, "--dry-run")["regions"][0]["taken"] == []
+    home.kill()
+    restore(home, home, home.directory / "early")
+    assert item_names(resume(home.start(), "--yes")["regions"][0]["taken"]) == ["ahead", "tagged"]
 
 
 @LONG

@@ -20,12 +20,10 @@ from support.marks import LONG
 from support.notifications import running_receiver
 from support.outdated_data import assert_unavailable, wait_for_health
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.release import previous_executable
 from support.resume import (
     item_names,
     resume,
     secret_history,
-    standbys,
     values,
     wait_for_values,
     wait_until_green,
@@ -176,30 +174,6 @@ def test_primary_that_lost_only_a_key_revocation_goes_on_and_repeats_it(app_regi
     wait_for_values(app_regions.away, "app", "new")
     wait_for(lambda: outcome(reader.sm.get_secret_value, SecretId="app") != "ok", ARRIVES_SECONDS, "the revocation")
     wait_until_green(app_regions)
-
-
-@LONG
-def test_revert_to_before_an_upgrade_is_resumed_after_it(tmp_path: Path) -> None:
-    with standbys(tmp_path, home_binary=previous_executable("--0.11")) as regions:
-        home = regions.home
-        write(home, "app", "old")
-        regions.wait_until_delivered(home)
-        home.kill()
-        home.binary = regions.away.binary
-        command_output(home, "cluster", "upgrade", "--hold")
-        regions.start(home)
-        regions.region_command(home, "compare", AWAY)
-        with reverted(regions, home):
-            write(home, "app", "new")
-        regions.start(home)
-        finding = wait_for_finding(home, "region-differs")
-        assert finding["severity"] == "critical" and "--activate" in finding["advice"]
-        assert "older disks" in refusal(home, "region", "compare", AWAY, "--accept-data-loss")
-
-        command_output(home, "cluster", "upgrade", "--activate")
-        wait_for_finding(home, REVERTED)
-        resume(home, "--yes")
-        assert values(home, "app") == {"new"}
 
 
 @LONG

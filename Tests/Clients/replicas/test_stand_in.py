@@ -18,7 +18,6 @@ from support.marks import LONG
 from support.node import ACCOUNT
 from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions, share_accounts
-from support.release import previous_executable
 from support.stand_in import FINDING, LEAVE, PLAN, WRONG_REGION, Scene, asks, region, would_ask
 from support.standby import signing_for, wait_for_value
 from support.standby_access import create_user
@@ -229,56 +228,6 @@ def test_a_switch_over_makes_a_stand_in_unless_it_is_a_fail_back(shop_scene):
             False,
             target is shop_scene.away,
         )
-
-
-@LONG
-def test_an_older_command_cannot_consent(shop_scene):
-    older = previous_executable("--last")
-    assert not shop_scene.read()
-    wait_for(lambda: would_ask(shop_scene.home, "standby", "remove", AWAY), 5, "the standby's report")
-    for node, command in (
-        (shop_scene.away, LEAVE),
-        (shop_scene.away, ("remove", HOME)),
-        (shop_scene.away, ("standby", "detach", "/app/db", "--account", ACCOUNT)),
-        (shop_scene.home, ("standby", "remove", AWAY)),
-    ):
-        done = region(node, *command, program=older)
-        assert done.returncode == 1 and "nothing was changed: clients would be refused" in done.stderr
-        assert "run the command again, with release 0.13.0 or later" in done.stderr
-    shop_scene.home.kill()
-    promote(shop_scene.regions)
-    done = region(shop_scene.away, *shop_scene.replace_home(), program=older)
-    assert done.returncode == 1 and "shows a plan and asks" in done.stderr
-    assert not shop_scene.read()
-
-
-@LONG
-def test_an_older_node_takes_the_commands_and_an_unfinished_upgrade_asks_by_the_trail(tmp_path):
-    regions = Regions(tmp_path, away_binary=previous_executable("--last"))
-    try:
-        share_accounts(regions)
-        scene = Scene(regions)
-        assert not scene.read()
-        done = region(scene.away, *LEAVE, "--dry-run")
-        assert done.returncode == 1 and "upgrade" in done.stderr
-        done = region(scene.home, "standby", "remove", AWAY, "--dry-run")
-        assert done.returncode == 0 and f"Warning: region {AWAY} has not reported" in done.stderr
-        assert "No client of another region" not in done.stdout
-        regions.region_command(scene.away, "standby", "detach", "/app/db", "--account", ACCOUNT)
-        assert conclave("cluster", "upgrade", "--hold", "--data-dir", scene.away.data).returncode == 0
-        scene.away.kill()
-        scene.away.binary = scene.home.binary
-        regions.start(scene.away)
-        assert "user/shop" in asks(scene.away, *LEAVE)
-
-        done = region(scene.home, "standby", "remove", AWAY)
-        assert done.returncode == 0, done.stderr
-        (command,) = re.findall(r"Warning: .* conclave region (.*)", done.stderr)
-        assert command == f"remove {HOME} --dry-run"
-    finally:
-        for node in regions.nodes:
-            node.kill()
-        regions.end()
 
 
 @LONG

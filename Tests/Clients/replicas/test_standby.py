@@ -14,8 +14,7 @@ from support.marks import LONG
 from support.metrics import metrics
 from support.node import Node
 from support.operator import conclave
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions, share_accounts
-from support.release import previous_executable
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.standby import secret_value, wait_for_value
 from support.waiting import wait_for
 
@@ -223,18 +222,3 @@ def test_a_rule_survives_a_restore(standby: Regions, tmp_path: Path, side: str) 
     wait_for_value(standby.away, "new", "4")
     wait_for_value(standby.away, "old", "1" if side == "home" else "2")
     wait_for_value(standby.away, "later", "3")
-
-
-@LONG
-def test_a_region_of_the_last_release_refuses_a_rule_and_keeps_its_replicas(tmp_path: Path) -> None:
-    regions = Regions(tmp_path, away_binary=previous_executable("--0.9"))
-    try:
-        share_accounts(regions)
-        done = conclave("region", "standby", "add", AWAY, "--data-dir", regions.home.data)
-        assert done.returncode != 0
-        assert "finish its upgrade" in done.stderr
-        regions.create_replicated("db", "1")
-        assert secret_value(regions.away, "db") == "1"
-        assert regions.region_json(regions.away, "replaced", "list", "--prefix", "db") == {"secrets": []}
-    finally:
-        regions.end()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-from pathlib import Path
 
 import pytest
 
@@ -11,8 +10,7 @@ from support.explain import READ, explain
 from support.identities import client_with_credentials
 from support.marks import LONG
 from support.node import Node
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions, share_accounts
-from support.release import previous_executable
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.standby_access import (
     ALLOW_ALL,
     create_key,
@@ -142,39 +140,6 @@ def test_kept_ciphertext_stays_bound_to_the_primarys_key(standby: Regions, chang
     assert decrypt(user) is None
     kms.disable_key(KeyId=key)
     wait_for(lambda: decrypt(user) == WITHHELD, ARRIVES_SECONDS, "the disabled key", every=0.5)
-
-
-@LONG
-@pytest.mark.parametrize("old_region", ["primary", "standby"])
-def test_key_states_replicate_with_a_region_of_0_10_0(tmp_path: Path, old_region: str) -> None:
-    regions = Regions(tmp_path, away_binary=previous_executable("--0.10"))
-    try:
-        share_accounts(regions)
-        primary, replica = regions.nodes if old_region == "standby" else reversed(regions.nodes)
-        key, _ = (create_key(node, "alias/prod") for node in (primary, replica))
-        ssm, kms = primary.client(service="ssm"), primary.client(service="kms")
-        # More disabled keys without an alias than one request holds.
-        for _ in range(257 if old_region == "standby" else 1):
-            kms.disable_key(KeyId=kms.create_key()["KeyMetadata"]["KeyId"])
-        regions.region_command(primary, "standby", "add", replica.region)
-        for name in ("/current", "/deleted"):
-            ssm.put_parameter(Name=name, Value="1", Type="SecureString", KeyId="alias/prod")
-            wait_for_decryption(replica, name, None)
-        ciphertexts = [fetch_ciphertext(replica, name) for name in ("/current", "/deleted")]
-        ssm.delete_parameter(Name="/deleted")
-        wait_for_decryption(replica, "/deleted", "ParameterNotFound")
-        kms.disable_key(KeyId=key)
-        wait_for_decryption(replica, "/current", "InvalidKeyId")
-        if old_region == "primary":
-            decrypt = replica.client(service="kms").decrypt
-            for blob, context in ciphertexts:
-                assert error_code(decrypt, CiphertextBlob=blob, EncryptionContext=context) == WITHHELD
-        kms.enable_key(KeyId=key)
-        wait_for_decryption(replica, "/current", None)
-    finally:
-        for node in regions.nodes:
-            node.kill()
-        regions.end()
 
 
 @LONG

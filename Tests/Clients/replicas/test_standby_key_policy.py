@@ -9,12 +9,11 @@ import pytest
 from botocore.exceptions import ClientError
 
 from support.explain import READ
-from support.findings import findings_with_code, wait_for_finding
+from support.findings import wait_for_finding
 from support.identities import client_with_credentials
 from support.marks import LONG
 from support.node import Node, new_name
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions, share_accounts
-from support.release import previous_executable
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.standby import wait_for_value
 from support.standby_access import (
     ALLOW_ALL,
@@ -229,38 +228,6 @@ def test_the_current_primarys_key_decides_through_changes_of_role(standby: Regio
     standby.region_command(away, "rejoin", HOME, "--accept-data-loss")
     assert_agreement(standby, other, False)
     assert_agreement(standby, user, True)
-
-
-@LONG
-@pytest.mark.parametrize("old_region", ["home", "away"])
-def test_an_upgrade_starts_the_enforcement_without_interrupting_reads(tmp_path: Path, old_region: str) -> None:
-    regions = Regions(tmp_path, **{f"{old_region}_binary": previous_executable("--0.10")})
-    try:
-        share_accounts(regions)
-        home, away = regions.nodes
-        old, new = (home, away) if old_region == "home" else (away, home)
-        key, _ = set_up(regions)
-        user, other = (create_user(regions, name, ALLOW_ALL, ALLOW_KMS) for name in ("app", "other"))
-        set_policy(home, key, deny(user))
-        code = "standby-key-policy-unenforced"
-        wait_for_finding(new, code)
-        assert outcomes(away, user) == {True}
-
-        old.kill()
-        old.binary = new.binary
-        regions.start(old)
-
-        def is_enforced() -> bool:
-            assert outcomes(away, other) == {True}
-            return outcomes(away, user) == {False}
-
-        wait_for(is_enforced, 2 * ARRIVES_SECONDS, "the key's policy to arrive")
-        wait_for(lambda: not findings_with_code(new, code), ARRIVES_SECONDS, "the finding to end", every=0.5)
-        assert is_enforced()
-    finally:
-        for node in regions.nodes:
-            node.kill()
-        regions.end()
 
 
 @LONG

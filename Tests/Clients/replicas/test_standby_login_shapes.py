@@ -127,7 +127,7 @@ def test_restore_finds_a_refused_url_even_if_its_password_is_a_word_of_the_refus
         rotate(own_node, URL)
     own_node.stop()
     try:
-        copy = snapshot.restore(None, *WATCHED).start()
+        copy = snapshot.restore(*WATCHED).start()
         with runner(copy, tmp_path / "restored", database):
             output = json.loads(command_output(copy, "rotation", "resume", "--format", "json"))
             assert [(one["arn"], one["status"]) for one in output["login_problems"]] == [(arn, "refused")]

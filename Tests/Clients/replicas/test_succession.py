@@ -5,17 +5,19 @@ from __future__ import annotations
 import json
 import re
 from datetime import UTC, datetime
+from pathlib import Path
 
 import pytest
 from botocore.exceptions import ClientError
 
 from support.copies import command_output, run
-from support.findings import wait_for_finding, warnings
+from support.findings import WATCHED, wait_for_finding, warnings
 from support.marks import LONG
 from support.metrics import metrics
 from support.node import ACCOUNT, Node
 from support.regions import AWAY, HOME, THIRD
-from support.release import previous_executable
+from support.release import FIXTURES, unpack
+from support.samples.nodes import sample_nodes
 from support.standby import secret_value, wait_for_value
 from support.succession import Scene, put, refusal
 from support.waiting import wait_for
@@ -273,15 +275,18 @@ def test_node_without_a_quorum_does_not_block_a_recovered_cluster(scene: Scene) 
 
 
 @LONG
-def test_copy_of_the_previous_release_stays_a_copy_after_an_upgrade(scene: Scene) -> None:
-    current, scene.home.binary = scene.home.binary, previous_executable("--0.10")
-    scene.start()
-    copy = scene.restore(scene.home, binary=scene.home.binary)
-    copy.kill()
-    copy.binary = current
-    wait_for_finding(copy.start(), "cluster-is-copy")
-    assert "still answers" in refusal(copy, "operator", "resume", "--yes")
-    scene.assert_replicates(scene.home)
-    scene.home.kill()
-    resume(copy)
-    scene.assert_replicates(copy)
+def test_copy_of_0_10_0_stays_a_copy_after_an_upgrade(tmp_path: Path) -> None:
+    unpack(FIXTURES / "0.10.0.tar.xz", tmp_path)
+    with sample_nodes(tmp_path / "regions") as nodes:
+        standby, original, copy = (node.start(options=WATCHED) for node in nodes.values())
+
+        def assert_replicates(primary: Node) -> None:
+            primary.client().put_secret_value(SecretId="prod/db", SecretString=primary.directory.name)
+            wait_for_value(standby, "prod/db", primary.directory.name)
+
+        wait_for_finding(copy, "cluster-is-copy")
+        assert "still answers" in refusal(copy, "operator", "resume", "--yes")
+        assert_replicates(original)
+        original.kill()
+        resume(copy)
+        assert_replicates(copy)

@@ -14,13 +14,12 @@ from pathlib import Path
 
 import pytest
 
-from support.marks import IS_LONG, LONG, dealt_cases
+from support.marks import IS_LONG, dealt_cases
 from support.node import REPOSITORY, Node, plain_environment
 from support.operator_commands import command_runs, prepare_fields
 from support.outdated_data import health
 from support.pair_states import STATES, ServedPair
 from support.regions import AWAY, HOME
-from support.release import previous_executable
 from support.seals import wait_until
 from support.sign_in_providers import ScriptedProvider
 
@@ -162,13 +161,3 @@ def test_every_exception_is_declared_by_a_request_of_its_command():
             # The start of its help identifies the file of a command.
             defining = {module_of(file) for file, text in sources.items() if runs[name].abstract[:40] in text}
             assert modules[request] in defining, f"{request} is not in the module of '{name}', and cannot excuse it"
-
-
-@LONG
-@pytest.mark.old_fault
-@pytest.mark.parametrize("state", PRIMARY_DOWN)
-def test_release_0_12_stops_the_application_without_asking(tmp_path, monkeypatch, state):
-    monkeypatch.setenv("CONCLAVE_BINARY", previous_executable("--last"))
-    problems = problems_in(state, AWAY, tmp_path)
-    for name in ("region accounts leave", "region remove"):
-        assert "Credential should be scoped to a valid region" in problems[name]

@@ -10,10 +10,8 @@ import pytest
 from support.audit import AUDITED, wait_for_records
 from support.functions import Invocation, command, make_role, receive, register, user_clients, zip_archive
 from support.keys import key_policy, make_key
-from support.node import ACCOUNT, executable, new_name
-from support.operator import conclave
+from support.node import ACCOUNT, new_name
 from support.refusals import refusal
-from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("rotation")
@@ -251,24 +249,3 @@ def test_each_key_use_is_audited_under_the_key(make_node):
         assert key.split("/")[1] in details[name]["keysUsed"][0] and "keyRefused" not in details[name]
     for name in ("GetFunction", "ListFunctions"):
         assert details[name]["keyRefused"] == f"kms:Decrypt on {key}" and "keysUsed" not in details[name]
-
-
-def test_previous_release_can_run_every_function_while_the_upgrade_is_held(make_node):
-    last = previous_executable("--0.8")
-    node = make_node(binary=last).start()
-    assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
-    arn = register(node, variables=VARIABLES)
-    for node.binary in (executable(), last):
-        assert node.stop() == 0
-        functions = node.start(same_port=True).client(service="lambda")
-        assert (
-            functions.update_function_configuration(FunctionName=arn, TracingConfig={"Mode": "Active"})["Environment"][
-                "Variables"
-            ]
-            == VARIABLES
-        )
-        if node.binary != last:
-            assert functions.get_function_configuration(FunctionName=arn)["TracingConfig"] == {"Mode": "PassThrough"}
-            with refusal(INVALID, containing=["upgrade to release 0.9.0"]):
-                functions.update_function_configuration(FunctionName=arn, KMSKeyArn=make_key(node))
-        functions.close()

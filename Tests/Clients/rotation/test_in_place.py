@@ -13,7 +13,7 @@ import pytest
 
 from support.certificates import Authority
 from support.databases import SERVERS, Database, Login, running_database
-from support.functions import Invocation, call, command, receive
+from support.functions import command
 from support.marks import LONG
 from support.node import Node
 from support.relay import relay
@@ -247,21 +247,3 @@ def test_redis_keeps_its_previous_password_through_many_edits(own_node: Node, tm
         assert [server.accepts(login) for login in (first, second, third)] == [False, True, True]
     finally:
         servers.end()
-
-
-@LONG
-def test_an_older_runner_gets_no_step_and_holds_the_setup_back(own_node: Node):
-    folder = Folder(own_node, {"URL": "postgres://app:old@db.invalid"})
-    name = folder.name + "URL"
-    options = ["--kind", "postgresql-single-user", "--secret", name, "--env", "LOGIN_SHAPE=url"]
-    function = command(own_node, "function", "create", "shaped", *options).stdout.strip()
-    folder.sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
-    assert receive(own_node, function) == []
-    assert Invocation(own_node, function, SupportsLoginShapes=True).event["Step"] == "createSecret"
-
-    other = Folder(own_node, {"URL": "postgres://app:other@db.invalid"})
-    poll = {"ReceiptId": "0" * 32, "Runner": "elder"}
-    call(own_node, "ReceiveInvocations", **poll)
-    assert "older than release 0.13.0: elder" in other.refusal("URL", "--yes")
-    call(own_node, "ReceiveInvocations", **poll, SupportsLoginShapes=True)
-    assert "add --yes" in other.refusal("URL")

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import json
+import shlex
 
 import pytest
 
-from support.databases import PostgreSQL, running_database
-from support.functions import Invocation, call, command, receive, register, rotation, zip_archive
+from support.databases import Login, PostgreSQL, running_database
+from support.findings import wait_for_finding
+from support.functions import Invocation, call, command, register, rotation, zip_archive
 from support.marks import LONG
-from support.node import executable, new_value
-from support.release import previous_executable
+from support.node import new_value
 from support.runner import running_runner
+from support.samples.nodes import PROVIDER_PORT
 from support.stages import labels
 from support.stopped_rotation import RotatedLogin
 from support.waiting import wait_for
@@ -101,28 +103,34 @@ def test_command_that_gives_up_waiting_reports_the_lockout(own_node, database):
     assert "no runner" in refusal and "applications cannot log in" in refusal
 
 
+class PostgreSQLOfSample(PostgreSQL):
+    def __init__(self, folder):
+        super().__init__(folder)
+        self.port = self.administrator["port"] = PROVIDER_PORT
+
+
 @LONG
-def test_lockouts_of_the_last_release_end_after_the_upgrade(make_node, database, monkeypatch):
-    node = make_node(binary=previous_executable("--0.11")).start()
-    stuck, replaced = logins = [RotatedLogin(node, database, **REMOTE) for _ in range(2)]
-    with monkeypatch.context() as patch:
-        patch.setenv("CONCLAVE_BINARY", node.binary)
+def test_lockouts_of_0_11_0_end_after_the_upgrade(stored_case):
+    case = stored_case("lockouts")
+    # By the secret's ARN, the login that the failed rotation has left in the database.
+    logins = case.recorded["accepted"]
+    with running_database(PostgreSQLOfSample) as database:
+        for login in logins.values():
+            database.add(Login(login))
+        node = case.nodes[0].start()
+
+        def works(arn):
+            return database.accepts(Login(json.loads(node.client().get_secret_value(SecretId=arn)["SecretString"])))
+
+        assert not any(map(works, logins))
+        findings = [wait_for_finding(node, "rotation-lockout", arn) for arn in logins]
         with untrusting_runner(node):
-            for login in logins:
-                login.cli.refusal("rotate", login.name, "--every", "30d")
-                login.write("member", "ssl", False)
-                login.wait_for_state("failing")
-                assert "testSecret failed" in login.cli.refusal("rotate", login.name)
-            replaced.write("whole", "team", "a")
-    assert not database.accepts(stuck.read()) and not database.accepts(replaced.read())
-    node.stop()
-    node.binary = executable()
-    node.start(same_port=True)
-    findings = [login.wait_for_finding("rotation-lockout") for login in logins]
-    with untrusting_runner(node):
-        for login, finding in zip(logins, findings):
-            login.follow(finding)
-            assert database.accepts(login.read())
+            for arn, finding in zip(logins, findings):
+                wait_for(lambda arn=arn: rotation(node, arn)["State"] in ("failing", "idle"), 60, "the attempt to end")
+                done = command(node, *shlex.split(finding["advice"])[1:])
+                # The cluster's own retry may have left nothing to retry.
+                assert done.returncode == 0 or rotation(node, arn)["State"] == "idle", done.stderr
+                wait_for(lambda arn=arn: works(arn), 60, "the login to work", every=0.5)
 
 
 @LONG
@@ -135,17 +143,6 @@ def test_md5_password_that_the_server_refuses_is_taken_back(own_node, database):
     with login.runner():
         version = login.cli.json("rotate", login.name)["version_id"]
     assert database.accepts(login.read()) and login.client.get_secret_value(SecretId=login.name)["VersionId"] == version
-
-
-def test_older_runner_gets_no_step_that_would_lock_applications_out(node, database):
-    login = RotatedLogin(node, database)
-    login.rotate_until("setSecret")
-    login.write("put", "ssl", False)
-    assert not receive(node, login.function)
-    assert "Upgrade the runner" in rotation(node, login.name)["Events"][-1]["Detail"]
-    # After a new value, AWS's clients expect to rotate again with a new token.
-    login.client.rotate_secret(SecretId=login.name)
-    login.client.delete_secret(SecretId=login.name)
 
 
 @pytest.mark.parametrize("way, is_abandoned", [("put", True), ("labels", False)])

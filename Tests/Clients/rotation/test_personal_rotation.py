@@ -12,7 +12,6 @@ from support.functions import command, rotation, wait_for_event
 from support.marks import LONG
 from support.node import Node, new_name, new_value
 from support.personal_logins import add_person, create_function, is_refused, read_login
-from support.release import previous_executable
 from support.runner import running_runner
 from support.session_activities import SESSION_SERVERS, BusySessions, database_with_stored_code, hides_logins
 from support.waiting import wait_for
@@ -87,19 +86,6 @@ def test_notes_of_every_step_and_the_evidence_outlast_later_checks(own_node, dat
     for output in outputs:
         assert "has lost the roles" in output and "the runner could not log in" in output
         assert "session" not in output
-
-
-@LONG
-@only_postgresql
-def test_runner_of_the_last_release_brings_no_evidence(own_node, database, secret, monkeypatch):
-    with monkeypatch.context() as patch:
-        patch.setenv("CONCLAVE_BINARY", previous_executable("--last"))
-        with runner_for(own_node, database):
-            patch.undo()
-            output = succeed(own_node, "secret", "rotate", secret)
-    assert MAY_REMAIN in output and "Upgrade the runners" in output
-    with runner_for(own_node, database):
-        assert "Note" not in succeed(own_node, "secret", "rotate", secret)
 
 
 @LONG

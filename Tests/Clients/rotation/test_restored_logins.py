@@ -25,7 +25,6 @@ from support.functions import (
 )
 from support.marks import LONG
 from support.node import Node, new_name, new_value
-from support.release import previous_executable
 from support.runner import running_runner
 from support.waiting import wait_for
 
@@ -84,7 +83,7 @@ def test_refused_login_is_a_finding_until_a_new_value_passes_or_rotation_is_canc
     good, replaced, cancelled = (rotated_secret(own_node, function) for _ in range(3))
     custom = rotated_secret(own_node, register(own_node, "any", code=zip_archive({"bootstrap": "#!/bin/sh"})))
     rotated_secret(own_node, register(own_node))
-    copy = save(own_node).restore(None, *WATCHED).start()
+    copy = save(own_node).restore(*WATCHED).start()
 
     assert resume(copy, "--no-wait") == dict.fromkeys([good, replaced, cancelled, custom], "unchecked")
     for _ in range(3):
@@ -117,7 +116,7 @@ def test_due_rotation_waits_until_its_login_works(make_node, save) -> None:
     function = register(original, DATABASE)
     other_function = register(original)
     arn = rotated_secret(original, function, "rate(10 seconds)")
-    copy = save(original).restore(None, "--short-schedules", "true").start()
+    copy = save(original).restore("--short-schedules", "true").start()
     due = rotation(copy, arn)["NextTryDate"]
     wait_for(lambda: time.time() > due, 30, "the rotation to be due")
 
@@ -163,7 +162,7 @@ def test_rotation_in_the_snapshot_is_checked_after_its_attempt_and_not_retried(o
 def test_without_a_runner_every_login_is_reported_as_unchecked(own_node: Node, save) -> None:
     function = register(own_node, DATABASE)
     arns = [rotated_secret(own_node, function) for _ in range(250)]
-    copy = save(own_node).restore(None, *WATCHED).start()
+    copy = save(own_node).restore(*WATCHED).start()
 
     done = run(copy, "rotation", "resume")
     assert done.returncode == 0 and "Warning: not every login" in done.stderr
@@ -175,14 +174,6 @@ def test_without_a_runner_every_login_is_reported_as_unchecked(own_node: Node, s
     assert sorted(answer_check(copy, function) for _ in arns) == sorted(arns)
     assert not receive(copy, function)
     assert command_output(copy, "rotation", "resume", "--strict", "--format", "json") == '{"done":true}\n'
-
-
-@LONG
-def test_resume_warns_that_an_older_node_checks_no_login(make_node) -> None:
-    node = make_node(binary=previous_executable("--0.9")).start()
-    done = command(node, "rotation", "resume", "--data-dir", node.data)
-    assert (done.returncode, done.stdout) == (0, "Rotations are resumed.\n") and "no login was checked" in done.stderr
-    assert command(node, "rotation", "resume", "--data-dir", node.data, "--strict").returncode == 1
 
 
 @LONG
@@ -213,7 +204,7 @@ def test_password_rotated_after_the_snapshot_is_found_and_repaired(
         if server is MariaDB:
             database.sql("SET GLOBAL lc_messages = 'de_DE'")
 
-        copy = snapshot.restore(None, *WATCHED).start()
+        copy = snapshot.restore(*WATCHED).start()
         with running_runner(copy, tmp_path / "restored", *trust):
             assert resume(copy) == {lost: "refused"}
             if server is PostgreSQL:

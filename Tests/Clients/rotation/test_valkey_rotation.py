@@ -11,11 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from support import release
 from support.certificates import Authority
 from support.databases import Login
 from support.files import read_files
-from support.functions import command, register, rotation, wait_for_event
+from support.functions import command, rotation, wait_for_event
 from support.marks import LONG
 from support.node import MARKER, Node, executable, new_name, new_value
 from support.runner import running_runner
@@ -362,22 +361,3 @@ def test_special_characters_in_names_and_passwords_are_not_interpreted(server: S
     for action in ("set", "test"):
         run_step(server, action, login, server.administrator, pending=pending)
     assert server.accepts(pending) and not server.accepts(login.with_changes(password="other"))
-
-
-@LONG
-def test_older_runner_reports_that_the_function_is_unknown(
-    own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    old = release.previous_executable("--0.8")
-    monkeypatch.setattr("support.runner.executable", lambda: old)
-    client = own_node.client()
-    name = new_name()
-    client.create_secret(Name=name, SecretString="{}")
-    with running_runner(own_node, tmp_path):
-        version = client.rotate_secret(SecretId=name, RotationLambdaARN=register(own_node, "conclave.valkey"))[
-            "VersionId"
-        ]
-        assert (
-            "This runner has no function 'conclave.valkey'"
-            in wait_for_event(own_node, name, version, "stepFailed")["Detail"]
-        )

@@ -20,8 +20,6 @@ from support.identity_provider import IdentityProvider
 from support.keys import allow_statement, key_policy, new_account_root, user
 from support.marks import LONG
 from support.node import Node, new_name, new_token, with_options
-from support.regions import AWAY, HOME, Regions
-from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("secrets")
@@ -238,54 +236,3 @@ def test_long_list_of_findings_is_counted_after_a_restart(paired_regions, node, 
     )
     *first, rest = findings.findings_with_code(node, "secret-expired")
     assert ([finding["subject"] for finding in first], rest["count"]) == (arns[:20], 5)
-
-
-@LONG
-def test_expiry_is_compatible_with_the_previous_release(tmp_path):
-    last = previous_executable("--0.8")
-    regions = Regions(tmp_path, away_binary=last)
-    new = regions.home
-    old = regions.away
-
-    def restart(binary: str) -> None:
-        old.stop()
-        old.binary = binary
-        regions.start(old)
-
-    try:
-        old.client().create_secret(
-            Name="from-old", SecretString=certificate(LATER), AddReplicaRegions=[{"Region": HOME}]
-        )
-        new.client().create_secret(
-            Name="from-new", SecretString=certificate(LATER), AddReplicaRegions=[{"Region": AWAY}]
-        )
-        for each in (new, old):
-            regions.wait_until_delivered(each)
-        assert [expiry(each, secret) for each in (new, old) for secret in ("from-old", "from-new")] == [
-            LATER,
-            LATER,
-            None,
-            None,
-        ]
-
-        admin_output(old, "cluster", "upgrade", "--hold")
-        restart(new.binary)
-        value = certificate(LATER + 1)
-        old.client().create_secret(Name="held", SecretString=value, Tags=[{"Key": TAG, "Value": "soon"}])
-        admin_output(old, "operator", "snapshot", "save", tmp_path / "snapshot")
-        admin_output(
-            old, "operator", "snapshot", "restore-secret", "held", "--from", tmp_path / "snapshot", "--as", "back"
-        )
-        restart(last)
-        assert [old.client().get_secret_value(SecretId=secret)["SecretString"] for secret in ("held", "back")] == [
-            value,
-            value,
-        ]
-
-        restart(new.binary)
-        admin_output(old, "cluster", "upgrade", "--activate")
-        assert expiry(old, "held") is None
-        old.client().put_secret_value(SecretId="held", SecretString=value)
-        assert expiry(old, "held") == LATER + 1
-    finally:
-        regions.end()

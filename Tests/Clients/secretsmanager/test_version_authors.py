@@ -9,9 +9,7 @@ import pytest
 from support.keys import user
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name, new_value
-from support.operator import conclave
 from support.regions import Regions
-from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("secretsmanager")
@@ -52,24 +50,5 @@ def test_authors_are_replicated_to_another_region(tmp_path: Any) -> None:
             "the replica",
         )
         assert sorted(map(str, authors(regions.away, "db"))) == [f"arn:aws:iam::{ACCOUNT}:root", writer.arn]
-    finally:
-        regions.end()
-
-
-@LONG
-@pytest.mark.about("replicas")
-def test_older_region_gets_no_authors_and_search_falls_back_to_list_secrets(tmp_path: Any) -> None:
-    regions = Regions(tmp_path, away_binary=previous_executable("--0.8"))
-    try:
-        for name in "prod/Stripe", "prod/db", "dev/stripe":
-            regions.home.client().create_secret(
-                Name=name, SecretString=new_value(), AddReplicaRegions=[{"Region": regions.away.region}]
-            )
-        wait_for(lambda: len(regions.away.client().list_secrets()["SecretList"]) == 3, 30, "the replicas")
-        assert authors(regions.away, "prod/db") == [None]
-        done = conclave("secret", "list", "tripe", "--prefix", "prod/", **regions.away.client_environment())
-        assert [name in done.stdout for name in ("prod/Stripe", "prod/db", "dev/stripe")] == [True, False, False], (
-            done.stderr
-        )
     finally:
         regions.end()

@@ -19,7 +19,6 @@ from support.laptop import Laptop
 from support.manual import commands_of
 from support.node import ACCOUNT, REPOSITORY, Node, executable, new_name
 from support.operator import conclave, refusal
-from support.release import previous_executable
 from support.sign_in import Browser, Login, Refused, ScriptedProvider, enable, sign_in
 from support.sign_in_roles import administer, grant, new_person, new_session, set_trust, trust_policy, try_renew
 from support.waiting import wait_for
@@ -166,7 +165,9 @@ def test_grant_and_revoke_edit_only_their_statement_and_renewal_reauthorizes(fir
         is False
     )
     assert (
-        len(json.loads(administer(first_node, "grant", "--group", "g", "--role", role, "--dry-run").stdout)["Statement"])
+        len(
+            json.loads(administer(first_node, "grant", "--group", "g", "--role", role, "--dry-run").stdout)["Statement"]
+        )
         == 2
     )
     assert (try_renew(login), login.answer["expiresIn"]) == ("ok", 900)
@@ -305,15 +306,3 @@ def test_bad_settings_are_refused_and_change_nothing(first_node, provider, flag,
     words = [word for pair in flags.items() for word in pair]
     assert flag in refusal(conclave("sign-in", "enable", "--data-dir", first_node.data, "--public-client", *words))
     assert call(first_node, "DescribeSignIn")["settings"]["client_id"] == provider.client_id
-
-
-def test_enable_is_refused_until_the_upgrade_is_activated(make_node, provider):
-    node = make_node(binary=previous_executable("--0.8"))
-    assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.start().data).returncode == 0
-    node.stop()
-    node.binary = executable()
-    with pytest.raises(AssertionError, match="conclave cluster upgrade"):
-        enable(node.start(same_port=True), provider)
-    assert "upgrade" in refusal(
-        conclave("operator", "provider", "allow", provider.url, "--ca-file", provider.ca_file, "--data-dir", node.data)
-    )

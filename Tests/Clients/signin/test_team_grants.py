@@ -12,10 +12,8 @@ from support.grants import DENIED, ROLE, Person, access, call, new_folder, put_g
 from support.identities import client_with_credentials
 from support.keys import new_account_root, outcome, user
 from support.marks import LONG
-from support.node import ACCOUNT, executable, new_name
+from support.node import ACCOUNT, new_name
 from support.operator import conclave, refusal
-from support.regions import ARRIVES_SECONDS, AWAY, Regions
-from support.release import previous_executable
 from support.sign_in import CONSOLE, Browser, Login, Refused, ScriptedProvider, enable
 from support.sign_in_roles import administer
 from support.waiting import wait_for
@@ -310,7 +308,6 @@ def test_explain_who_can_and_missing_rights_see_grants(node, provider, team):
     assert explain("absent@example.org", "db", "--context", f"groups={team}")["decision"] == "allowed"
     entries = json.loads(access(node, "who-can", f"{folder}/db", "--format", "json").stdout)["principals"]
     entries = [entry for entry in entries if team in entry["principal"]]
-    # Release 0.9.0 cannot decode a type that it does not know.
     assert {entry["type"] for entry in entries} == {"session"}
     assert [team, "team", "yes", "no"] in map(str.split, access(node, "who-can", f"{folder}/db").stdout.splitlines())
     assert [(e["principal"], e["grantee"], e["read"], e["change"]) for e in entries] == [
@@ -334,32 +331,3 @@ def test_grants_need_sign_in_and_name_their_issuer(own_node, provider, team, tmp
         assert f"(of {provider.host}" in access(own_node, "list").stdout
         assert "another issuer" in conclave("sign-in", "check", "--data-dir", own_node.data).stdout
     access(own_node, "revoke", "--team", team, "--admin")
-
-
-@LONG
-def test_grants_require_a_completed_upgrade(make_node, provider, team):
-    node = make_node(binary=previous_executable("--0.9")).start()
-    assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
-    node.kill()
-    node.binary = executable()
-    enable(node.start(same_port=True), provider)
-    assert "need release 0.10.0 on all nodes" in refused(node, "grant", "--team", team, "--admin")
-    assert conclave("cluster", "upgrade", "--activate", "--data-dir", node.data).returncode == 0
-    wait_for(lambda: "Grant" in call(node, None, "PutAccessGrant", Team=team, Right="admin"), 60, "the upgrade")
-
-
-@LONG
-def test_accounts_with_grants_cannot_be_shared_with_the_previous_release(tmp_path, provider, team):
-    regions = Regions(tmp_path, away_binary=previous_executable("--0.9"))
-    try:
-        home, away = regions.home, regions.away
-        enable(home, provider)
-        wait_for(lambda: "Grant" in call(home, None, "PutAccessGrant", Team=team, Right="admin"), 60, "the level")
-        share = ("region", "accounts", "share", AWAY, "--data-dir", home.data)
-        assert "has grants to teams or people" in refusal(conclave(*share))
-        away.kill()
-        away.binary = executable()
-        regions.start(away)
-        wait_for(lambda: conclave(*share).returncode == 0, 2 * ARRIVES_SECONDS, "the region to finish its upgrade")
-    finally:
-        regions.end()

@@ -58,8 +58,8 @@ def connection_flags(script: str) -> str:
 class JobIssuer(Provider):
     """Serves discovery, keys and GitHub's token URL, which first answers with the replies in `faults`."""
 
-    def __init__(self, folder: Path) -> None:
-        super().__init__(folder)
+    def __init__(self, folder: Path, port: int = 0) -> None:
+        super().__init__(folder, port)
         self.key = SigningKey()
         self.key_set = folder / "keys.json"
         self.key_set.write_text(json.dumps({"keys": [{**self.key.jwk, "kid": self.key.id}]}))

@@ -52,24 +52,26 @@ def replace_seal(node: Node, file: Path) -> None:
 
 
 class OldSnapshot:
-    """Saves a snapshot now, along with a copy of the seal key. `keys` holds the keys of the keyring at that time."""
+    """Saves a snapshot now, unless `file` has one, along with a copy of the seal key. `keys` holds the keys of the
+    keyring at that time.
+    """
 
-    def __init__(self, node: Node, directory: Path) -> None:
+    def __init__(self, node: Node, directory: Path, file: Path | None = None) -> None:
         directory.mkdir()
         self.original = node
         self.directory = directory
-        self.file = directory / "snapshot"
-        command_output(node, "operator", "snapshot", "save", self.file)
+        self.file = file or directory / "snapshot"
+        if not file:
+            command_output(node, "operator", "snapshot", "save", self.file)
         self.seal_key = shutil.copy(node.data / "seal.key", directory)
         self.keys = Keys(node.data)
         self.copies: list[Node] = []
         self.restore_output = ""
 
-    def restore(self, binary: str | None = None, *options: str) -> Node:
+    def restore(self, *options: str) -> Node:
         """Restores the snapshot into a new one-node cluster, without starting it."""
         copy = Node(
             self.directory / f"copy-{len(self.copies)}",
-            binary=binary,
             options=options,
             peer_address=f"127.0.0.1:{free_ports(1)[0]}",
         )

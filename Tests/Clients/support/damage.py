@@ -25,6 +25,12 @@ class AccessFixture:
     denied: dict[str, Signer]
     reader: Signer
 
+    @classmethod
+    def from_keys(cls, node: Node, keys: dict[str, list[str]]) -> AccessFixture:
+        """For stored data. `keys` has each user's access key ID and secret access key."""
+        signers = {user: Signer(*key, node.region) for user, key in keys.items()}
+        return cls(node.signer, {user: signers[user] for user in DENIED}, signers["reader"])
+
     def answer(self, node: Node, signer: Signer, name: str = "guarded") -> str:
         """Reads the secret. Returns its value, the error code, "503", or "down"."""
         try:

@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import base64
-import contextlib
 import json
 import os
 import secrets
@@ -21,7 +20,7 @@ from harness.network import free_ports
 from harness.process import START_SECONDS, STOP_SECONDS, NodeProcess
 from harness.program import ACCOUNT, REPOSITORY, executable
 from harness.sessions import new_client
-from harness.system import NotInTime, plain_environment, wait_for
+from harness.system import plain_environment
 from support.signing import SignedRequest, Signer
 from support.wire import Answer, Closed, Connection, PlainConnection, tls_context
 
@@ -33,7 +32,6 @@ ACCESS_KEY_ID = "AKIATESTCONCLAVE2345"
 
 # By then a node that stops has closed its side of idle connections.
 GOODBYE_SECONDS = 0.1
-REGISTRATION_SECONDS = 3
 
 
 def new_value(more: str = "") -> str:
@@ -152,16 +150,6 @@ class Node(NodeProcess):
         self._kept = threading.local()
         answer = self.call("GetRandomPassword", {})
         assert answer.status == 200, answer
-        if self.binary != executable():
-            self._wait_for_registration()
-
-    def _wait_for_registration(self) -> None:
-        """Today's node registers its address before it writes the file `address`, and releases before 0.13.0 a second later.
-        One that advertises another address, or whose cluster takes no writes, never lists its port, so a timeout is no failure."""
-        address = b"127.0.0.1" + self.port.to_bytes(2, "big")
-        nodes = self.data / "nodes"
-        with contextlib.suppress(NotInTime):
-            wait_for(lambda: nodes.exists() and address in nodes.read_bytes(), REGISTRATION_SECONDS, f"{self} to register")
 
     def terminate(self) -> None:
         super().terminate()

@@ -71,6 +71,7 @@ def running_runner(
     home: Any = None,
     credentials: Path | None = None,
     uses_test_python: bool = True,
+    binary: str | None = None,
     **environment: str,
 ) -> Iterator[Runner]:
     """Starts a runner for a node, a list of nodes or a cluster. `options` override the defaults.
@@ -78,6 +79,7 @@ def running_runner(
     The runner uses the tests' Python, unless `user` is given, since another user may not have access to it. `home`
     is the node that creates the runner's key, for a region that follows its accounts. `credentials` is a file from
     `write_credentials`, to use instead of a new key. Without `uses_test_python`, the runner starts sooner.
+    `binary` replaces this build's executable.
 
     Skips the test where sandboxes are blocked, unless it brings its own bubblewrap in `PATH`.
     """
@@ -94,8 +96,9 @@ def running_runner(
     else:
         write_credentials(home or alive, directory / "credentials")
     (directory / "ca.pem").write_bytes(Path(alive.ca_file).read_bytes())
+    binary = binary or executable()
     command = [
-        executable(),
+        binary,
         "function",
         "runner",
         "--endpoint-url",
@@ -111,7 +114,7 @@ def running_runner(
         "--shutdown-grace-seconds",
         2,
     ]
-    with open(directory / "log", "wb") as log, open(executable(), "rb") as program:
+    with open(directory / "log", "wb") as log, open(binary, "rb") as program:
         how: dict = {}
         if user is None:
             command += ["--python", sys.executable] if uses_test_python else []

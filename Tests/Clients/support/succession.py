@@ -22,14 +22,13 @@ class Scene:
         self.nodes: list[Node] = []
         self.home, self.away = self.add_node(HOME), self.add_node(AWAY)
 
-    def add_node(self, region: str, binary: str | None = None) -> Node:
+    def add_node(self, region: str) -> Node:
         index = len(self.nodes)
         node = Node(
             self.directory / f"node-{index}",
             region=region,
             peer_address=self.addresses[index],
             options=WATCHED,
-            binary=binary,
             log_level="info",
         )
         self.nodes.append(node)
@@ -56,9 +55,9 @@ class Scene:
             caller, "region", "add", listener.region, "--endpoint", endpoints, "--token-file", token, *options
         )
 
-    def join(self, member: Node, binary: str | None = None) -> Node:
+    def join(self, member: Node) -> Node:
         environment = {"CONCLAVE_JOIN_TOKEN": command_output(member, "cluster", "token", "create").strip()}
-        node = self.add_node(member.region, binary)
+        node = self.add_node(member.region)
         return node.start(options=["--join", member.peer_address], environment=environment)
 
     def save(self, node: Node) -> Path:
@@ -66,8 +65,8 @@ class Scene:
         command_output(node, "operator", "snapshot", "save", snapshot)
         return snapshot
 
-    def restore(self, original: Node, snapshot: Path | None = None, binary: str | None = None) -> Node:
-        copy = self.add_node(original.region, binary)
+    def restore(self, original: Node, snapshot: Path | None = None) -> Node:
+        copy = self.add_node(original.region)
         key = original.data / "seal.key"
         options = ("--seal-key-file", key, "--peer-listen", copy.peer_address)
         command_output(copy, "operator", "snapshot", "restore", snapshot or self.save(original), *options)

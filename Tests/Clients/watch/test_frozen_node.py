@@ -16,7 +16,6 @@ from support.keys import user
 from support.marks import LONG
 from support.metrics import metrics
 from support.node import REPOSITORY
-from support.release import previous_executable
 from support.runner import running_runner
 from support.waiting import wait_for
 from support.watch import Watcher, watcher_count
@@ -90,9 +89,9 @@ def role_variables(node, folder) -> dict:
 
 
 @LONG
-@pytest.mark.parametrize(("release", "role"), [("current", "leader"), ("0.10.0", "follower")])
-def test_clients_leave_a_frozen_node(release, role, watch, tmp_path, request) -> None:
-    cluster = Cluster(tmp_path, previous_executable("--0.10") if release == "0.10.0" else None, OPTIONS)
+@pytest.mark.parametrize("role", ["leader", "follower"])
+def test_clients_leave_a_frozen_node(role, watch, tmp_path, request) -> None:
+    cluster = Cluster(tmp_path, options=OPTIONS)
     request.addfinalizer(cluster.end)
     leader, (follower, healthy) = cluster.start().leader_and_others()
     frozen = leader if role == "leader" else follower
@@ -123,20 +122,6 @@ def test_clients_leave_a_frozen_node(release, role, watch, tmp_path, request) ->
 
 def call_count(node) -> float:
     return sum(n for name, n in metrics(node).items() if re.match("conclave_requests_total.*WatchSecrets", name))
-
-
-@LONG
-def test_idle_polls_of_a_node_without_heartbeats_write_no_cursor(watch, tmp_path, request) -> None:
-    cluster = Cluster(tmp_path, previous_executable("--0.11"), OPTIONS)
-    request.addfinalizer(cluster.end)
-    (old_node,) = cluster.start(1).nodes
-    old_node.client().create_secret(Name="prod/db", SecretString="x")
-    start = time.monotonic()
-    watcher = watch(old_node, "--prefix", "prod/", "--cursor-file", tmp_path / "cursor")
-    cursor = (tmp_path / "cursor").read_text()
-    wait_for(lambda: call_count(old_node) >= 3, 30, "two long polls after the first call", every=0.5)
-    assert time.monotonic() - start > 16
-    assert (tmp_path / "cursor").read_text() == cursor and "warning" not in watcher.log.read_text()
 
 
 @LONG

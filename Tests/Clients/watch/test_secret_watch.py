@@ -16,7 +16,6 @@ from support.identities import document
 from support.manual import blocks
 from support.node import MARKER, Node, executable, new_name, new_value
 from support.operator import conclave
-from support.release import previous_executable
 from support.waiting import wait_for
 from support.watch import SECONDS
 
@@ -184,32 +183,3 @@ def test_unreachable_cluster_fails_at_startup(node):
         assert "Connection refused" in watch_error(
             node, "db", AWS_ENDPOINT_URL=f"https://127.0.0.1:{closed.getsockname()[1]}"
         )
-
-
-def test_clients_poll_an_older_release_and_watch_after_its_upgrade(make_node, watch):
-    old = make_node(binary=previous_executable("--0.8")).start()
-    assert "upgrade all its nodes to release 0.9.0" in watch_error(old, "db")
-    old.client().create_secret(Name="db", SecretString="one")
-    program = (
-        "--restart",
-        "--refresh-seconds",
-        1,
-        "--format",
-        "json",
-        "--env",
-        "A=db",
-        "--",
-        "sh",
-        "-c",
-        'echo "$A"; exec sleep 600',
-    )
-    running = watch(old, *program, command="run", ready="polling until then")
-    running.lines(1)
-    old.client().put_secret_value(SecretId="db", SecretString="two")
-    assert running.lines(2) == ["one", "two"]
-    old.stop()
-    old.binary = executable()
-    old.start(same_port=True)
-    running.wait_for_log_text("watching for changes")
-    old.client().put_secret_value(SecretId="db", SecretString="three")
-    assert running.lines(3) == ["one", "two", "three"]

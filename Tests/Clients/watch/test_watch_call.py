@@ -18,10 +18,9 @@ from support.functions import policy
 from support.keys import Identity, allow_statement, make_key, new_account_root, user
 from support.marks import LONG
 from support.metrics import metrics
-from support.node import Node, executable, new_name, new_token, with_options
+from support.node import Node, new_name, new_token
 from support.operator import conclave
 from support.regions import AWAY, Regions
-from support.release import previous_executable
 from support.running import running_regions
 from support.waiting import wait_for
 from support.watch import Watcher, watcher_count
@@ -285,15 +284,3 @@ def test_cursor_is_valid_on_every_node_until_the_cluster_is_recovered(tmp_path, 
         assert watcher.poll().json["ReadAgain"]
     finally:
         cluster.end()
-
-
-def test_watch_is_an_unknown_operation_until_the_upgrade_is_finished(make_node):
-    last = previous_executable("--0.8")
-    node = make_node(binary=last)
-    assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
-    for binary in (last, executable()):
-        node.binary = binary
-        signer = with_options(node.start().signer, service="conclave")
-        answer = node.call(None, {"Prefixes": [""]}, by=signer, signed=[("X-Amz-Target", "Conclave.WatchSecrets")])
-        assert (answer.status, answer.code) == (400, "UnknownOperationException")
-        node.stop()

@@ -165,8 +165,6 @@ class Violation:
     details: str
     # The commands and faults that the ledger can connect with the violation.
     causes: frozenset[str] = frozenset()
-    # The cluster whose own code is at fault; empty if another region's may be.
-    culprit: str = ""
 
     def __str__(self) -> str:
         rule, summary = self.check.value

@@ -31,7 +31,7 @@ class Rotations:
             else:
                 causes = frozenset(["copy-resume"] if cluster in self.resumed_copies else [])
                 details = f"{cluster} set the password of {rotator}"
-                yield Violation(Check.TWO_ROTATORS, cluster, details, causes, culprit=cluster)
+                yield Violation(Check.TWO_ROTATORS, cluster, details, causes)
 
     def check_login(self, cluster: str, *, is_accepted: bool, has_finding: bool) -> list[Violation]:
         """A password may be lost with a region, but the refused login must then be a finding."""
