@@ -105,7 +105,7 @@ package struct LocalClusterContext: Sendable {
 
     /// Stores the feature level that a region reported.
     package func updateLevel(_ level: FeatureLevel, ofRegion name: String) async throws {
-        guard try store.level() >= .v0_9, try store.replicas.level(ofRegion: name) != level else { return }
+        guard try store.replicas.level(ofRegion: name) != level else { return }
         _ = try await proposeAndWait(.setLevel(level, region: name))
     }
 

@@ -49,8 +49,8 @@ extension ComparisonQueries {
                     subject: "region \(region)",
                     text: cause + "The command lists the differences, and asks.",
                     advice: isHeld
-                        ? "If this is a clone, stop it. Otherwise finish the upgrade with 'conclave cluster upgrade "
-                            + "--activate', and then run: conclave operator resume --data-dir DIRECTORY"
+                        ? "If this is a clone, stop it. Otherwise let it reach that region, "
+                            + "and then run: conclave operator resume --data-dir DIRECTORY"
                         : "conclave region compare \(region) --data-dir DIRECTORY"))
         }
         // A new rule may still adopt the replicas.

@@ -105,7 +105,18 @@ struct ReplicaFindings: Sendable {
         }
         var findings = try store.comparisons.findings(of: name, listedMax: scope.listedMax)
         var advice = "Find the cause in the region's row: \(Self.listCommand)"
-        if let contact = contactTracker[name], .now - contact.lastSuccessAt > Self.unreachableAfter {
+        // The leader has no contact of its own with a region that cannot be dialled.
+        if try contactTracker[name]?.lastFailure?.isLevelTooLow == true
+            || record.region.endpoints.isEmpty && !store.replicas.isUpgraded(region: name)
+        {
+            advice = "Upgrade region \(name), run 'conclave cluster upgrade --activate' there, and let it connect."
+            findings.append(
+                Finding(
+                    ReplicasFindingCode.regionUnreachable, subject: subject,
+                    text: "Region \(name) has not reported a finished upgrade. Replication waits until it is upgraded, "
+                        + "and so do the rotations of secrets with a standby there.",
+                    advice: advice, gracePeriod: Self.gracePeriod))
+        } else if let contact = contactTracker[name], .now - contact.lastSuccessAt > Self.unreachableAfter {
             let fault = contact.lastFailure?.description ?? "does not answer"
             let hasTakenOver = try awaitsRejoin(of: record)
             let rejoinStep = "When \(name) is back, run 'conclave region rejoin \(store.scope.region)' there."

@@ -10,7 +10,7 @@ internal import Secrets
 internal import State
 
 /// Carries the questions about the other region's audit trail, and their answers. Both are JSON, which ``RegionTrails``
-/// writes and reads. A question is only queued for a region that has `FeatureLevel.v0_13`.
+/// writes and reads.
 struct TrailChannel: DeliveryChannel {
     static let kind = Delivery.Kind.trail
     static let access = ChannelAccess.whilePaused

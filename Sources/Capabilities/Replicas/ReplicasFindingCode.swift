@@ -40,12 +40,13 @@ package enum ReplicasFindingCode: String, FindingCode {
             FindingEntry(
                 .warning, fixTouches: .production, concernsStandby: true,
                 meaning: """
-                    A paired region has refused the leader, or not answered it, for 10 seconds. A region that this \
-                    cluster cannot dial shows only as `region-lagging`.
+                    A paired region has refused the leader, or not answered it, for 10 seconds, or has not reported \
+                    a finished upgrade. Otherwise, a region that this cluster cannot dial shows only as \
+                    `region-lagging`.
                     """,
                 fix: """
-                    Bring back its nodes or the network. If all its addresses have changed, pair the regions again. \
-                    If it is lost, [take \
+                    Bring back its nodes or the network, or finish its upgrade. If all its addresses have changed, \
+                    pair the regions again. If it is lost, [take \
                     over](docs/run/emergencies.md#a-region-is-lost). After a takeover, it must \
                     [rejoin](docs/run/failover.md#fail-back) when it returns.
                     """)

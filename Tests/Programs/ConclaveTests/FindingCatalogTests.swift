@@ -15,7 +15,7 @@ struct FindingCatalogTests {
         standby-key-missing standby-key-policy-differs standby-key-policy-unenforced standby-key-unmatched
         standby-kms-data standby-kms-signing standby-name-conflict standby-no-audit-archive standby-no-backups
         standby-no-providers standby-no-public-name standby-no-receiver standby-no-rule standby-no-runner
-        standby-no-sign-in standby-old-release standby-policy-denies-less standby-policy-refuses
+        standby-no-sign-in standby-policy-denies-less standby-policy-refuses
         standby-replica-failed standby-replica-orphaned standby-sign-in-url-differs standby-uncovered
         standby-unknown switch-over-no-primary switch-over-unfinished
         """

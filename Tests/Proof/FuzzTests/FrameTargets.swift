@@ -84,7 +84,9 @@ extension FuzzTarget {
             SecretCopy(account: account, secret: SecretReference(name: name, suffix: suffix), change: $0)
         }
         let greeting = GreetingResponse(
-            dialsCaller: true, endpoints: [], members: RegionMembership(activeNodeIDs: [NodeID(1)]), level: .newest)
+            dialsCaller: true, endpoints: [], members: RegionMembership(activeNodeIDs: [NodeID(1)]), level: .newest,
+            introduction: ClusterIntroduction(
+                timeline: .founding, claimsRegion: true, members: RegionMembership(), endpoints: []))
         return [copies.encode(), AccountsRequest.listRowDigests(account, after: [1, 2]).encode()].map {
             $0.withUnsafeBytes { Array($0) }
         }
@@ -183,8 +185,8 @@ extension FuzzTarget {
         let body = ByteBuffer(bytes: input)
         let bytes = input.span.bytes
         let decoded: [Any?] = [
-            try? assembler.append(ByteBuffer(bytes: input)), try? GreetingResponse(decoding: body),
-            try? GreetingRequest(decoding: body),
+            try? assembler.append(ByteBuffer(bytes: input)), try? GreetingResponse.decode(body),
+            try? GreetingRequest.decode(body),
             try? SessionStart(decoding: body), try? RegionLinks.Delivery(decoding: body),
             try? [DeliveryResult](decoding: body),
             try? RegionRefusal(decoding: body), try? PairingRequest(decoding: input),

@@ -1,5 +1,5 @@
 internal import API
-package import AuditRecords
+internal import AuditRecords
 internal import AuditTrail
 internal import FoundationEssentials
 internal import Operator
@@ -14,7 +14,6 @@ package final class RegionTrails: Component {
     }
 
     private static let runningCountMax = 4
-    private static let failoverCallCountMax = 200
     /// How long the link waits for a search before it goes on with its deliveries.
     private static let responseDelayMax = Swift.Duration.milliseconds(50)
 
@@ -38,25 +37,6 @@ package final class RegionTrails: Component {
 
     func gaps(for question: RegionGapQuery) async throws -> [RegionGap] {
         try await AuditClient(inProcess: node, isLaterPage: true).regionGaps(for: question)
-    }
-
-    /// Returns the latest records of successful failover calls for `region`, as far as a short search finds them.
-    package func failoverCalls(for region: String, since: Int64) async -> [AuditRecord] {
-        var query = AuditQuery()
-        query.since = since
-        query.isNewestFirst = true
-        query.require(failoverCallFor: region)
-        query.require(AuditOutcome.ok.rawValue, in: .outcome)
-        // A node without a trail has no records.
-        guard let client = try? await AuditClient(inProcess: node, isLaterPage: false),
-            var search = try? ClusterSearch(query, in: client, pageSize: Self.failoverCallCountMax)
-        else { return [] }
-        let deadline = ContinuousClock.now + TrailQuestion.searchTimeoutMax
-        var records: [AuditRecord] = []
-        while records.count < Self.failoverCallCountMax, let entry = await search.next(before: deadline) {
-            records.append(entry.record)
-        }
-        return records
     }
 
     /// Answers another region's question.

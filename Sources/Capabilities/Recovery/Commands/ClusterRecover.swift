@@ -107,13 +107,7 @@ package struct ClusterRecover<Main: Program>: AsyncParsableCommand, NodeFilesCom
         }
         let acceptsLoss = confirmation.isConfirmed
         if let reason = plan.blockedReason, acceptsLoss { throw CommandFailure(reason) }
-        if acceptsLoss {
-            let level = FeatureLevel(rawValue: survey.membership.featureLevel)
-            if let record = plan.backup?.unstoredRecord(at: level) {
-                try PendingRecovery(directory: directory).save(record)
-            }
-            try await refounding.takeOver(at: WallClock.now, then: plan.backup?.commands(at: level) ?? [])
-        }
+        if acceptsLoss { try await refounding.takeOver(at: WallClock.now, then: plan.backup?.commands ?? []) }
         let startCommand = directory.startCommand(
             sealKeyFile: sealPath, api: ownRecord.apiAddress, peers: ownRecord.peerAddress)
         FileHandles.print(

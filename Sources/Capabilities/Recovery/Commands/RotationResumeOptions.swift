@@ -20,21 +20,21 @@ struct RotationResumeOptions: ParsableArguments {
 
     /// Resumes rotations, and waits for the login checks. Prints the results if the format is text.
     func resume(on node: LocalNodeOptions) async throws -> RotationResumeReport {
-        let resumed = try node.sendIgnoringUnreadableAnswer(
+        let resumed = try node.send(
             ResumeRotationsRequest(
                 withoutStandby: withoutStandby ? true : nil, useOwnFunctions: useOwnFunctions ? true : nil))
         var output = RotationResumeReport()
-        if let resumed, resumed.deletedAt != nil {
+        if resumed.deletedAt != nil {
             output.overdue = resumed.overdue
             output.deletedAt = resumed.deletedAt
         }
-        output.takenOverCount = resumed?.takenOverCount
-        output.dormant = resumed?.dormant
-        output.functions = resumed?.functions
+        output.takenOverCount = resumed.takenOverCount
+        output.dormant = resumed.dormant
+        output.functions = resumed.functions
         if withoutStandby {
-            output.skippedRegions = resumed?.unconfirmedRegions
+            output.skippedRegions = resumed.unconfirmedRegions
         } else {
-            output.awaitedRegions = resumed?.unconfirmedRegions
+            output.awaitedRegions = resumed.unconfirmedRegions
         }
         if node.format == .text {
             FileHandles.print(Self.resumedText(output) + Self.dormancyText(output))
@@ -42,13 +42,13 @@ struct RotationResumeOptions: ParsableArguments {
                 FileHandles.print("Rotations no longer wait for the standby region \(region).\n")
             }
         }
-        if let count = resumed?.loginCheckCount, count > 0 {
+        let count = resumed.loginCheckCount
+        if count > 0 {
             if !noWait { try await waitForChecks(total: count, on: node) }
             let problems = try node.send(ListLoginProblemsRequest())
             output.loginProblems = problems
             if node.format == .text { FileHandles.print(Self.loginText(problems, total: count)) }
         }
-        output.canCheckLogins = resumed?.loginCheckCount != nil
         return output
     }
 
@@ -111,10 +111,6 @@ struct RotationResumeOptions: ParsableArguments {
 
 /// The output of `conclave rotation resume --format json`.
 struct RotationResumeReport: Encodable {
-    private enum CodingKeys: CodingKey {
-        case done, overdue, deletedAt, loginProblems, takenOverCount, functions, dormant, awaitedRegions, skippedRegions
-    }
-
     let done = true
     var overdue: [OverdueDeletion]?
     var deletedAt: String?
@@ -124,7 +120,6 @@ struct RotationResumeReport: Encodable {
     var dormant: [DormancyReport.Problem]?
     var awaitedRegions: [String]?
     var skippedRegions: [String]?
-    var canCheckLogins = true
 
     var warnings: [String] {
         var warnings: [String] = []
@@ -133,11 +128,7 @@ struct RotationResumeReport: Encodable {
                 "secrets with a standby in \(regions) are not rotated until it confirms that it has not taken over; "
                     + "restore the link, or pass --without-standby if you know that it has not")
         }
-        if !canCheckLogins {
-            warnings.append(
-                "no login was checked, because the cluster's upgrade is not finished; "
-                    + "run 'conclave rotation check SECRET' for each rotated secret")
-        } else if dormant?.isEmpty == false {
+        if dormant?.isEmpty == false {
             warnings.append(
                 "some rotations are still dormant; fix each cause, and run 'conclave rotation resume' again")
         } else if loginProblems?.isEmpty == false {

@@ -15,7 +15,7 @@ extension ResumeHold {
             ReplicasFindingCode.regionPaused, subject: "region \(region)",
             text: "The region has got no changes since a restore or recovery paused it, and grows stale. " + cause,
             advice: isApproved
-                ? "Bring back the region's nodes or the network. If it runs release 0.10.0, then repeat the resume."
+                ? "Bring back the region's nodes or the network."
                 : ClusterPermissions.Hold.regionAwaitsResume.advice())
     }
 }

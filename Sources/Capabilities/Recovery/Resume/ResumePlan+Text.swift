@@ -87,13 +87,9 @@ extension ResumePlan {
             + (backupProblem.map { ["this node cannot save backups: \($0)"] } ?? [])
     }
 
-    /// One clause for each region that was not compared, or that the leader will resume later.
+    /// One clause for each region that the leader will resume later.
     private var linkWarnings: [String] {
         regions.compactMap { region in
-            if region.state == .olderRelease {
-                return "region \(region.region) was not compared, because an upgrade is not finished here or there; "
-                    + "its replicas and accounts go back to the restored time"
-            }
             guard heldRegions?.contains(region.region) == true, region.problem == nil else { return nil }
             return "region \(region.region) stays paused until it has answered; 'conclave status' says if it needs "
                 + "your decision"
@@ -147,9 +143,6 @@ extension ResumePlan.PausedRegion {
         switch state {
         case .unreachable:
             "Region \(region) does not answer this cluster. It stays paused until a comparison shows that it has nothing newer.\n"
-        case .olderRelease:
-            "Region \(region) cannot be compared, because an upgrade is not finished here or there. Its replicas and "
-                + "accounts will go back to the restored time: newer values and revocations may be lost.\n"
         case .compared:
             "Region \(region) will be resumed.\(losesNothing ? " Nothing is lost." : "")\n"
                 + takenText + lostText(isReverted: isReverted) + notes.text(itemsMax: .max) + newerHereText

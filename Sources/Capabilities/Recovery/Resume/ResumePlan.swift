@@ -11,8 +11,6 @@ package struct ResumePlan: Codable, Sendable {
     package struct PausedRegion: Codable, Sendable {
         package enum State: String, Codable, Sendable {
             case compared, unreachable
-            /// One of the two regions runs a release that cannot compare.
-            case olderRelease = "older_release"
         }
 
         package var region: String
@@ -21,7 +19,7 @@ package struct ResumePlan: Codable, Sendable {
         package var lost: [Difference] = []
         package var notes: [Difference] = []
         /// The replicas and accounts here with changes that the region has lost in a restore of its own, as ARNs. Nil if
-        /// there are none, and from nodes before release 0.13.0.
+        /// there are none.
         package var newerHere: [String]?
         /// True if this cluster follows the region, and could not ask it for ``newerHere``; otherwise nil.
         package var isPrimaryUnchecked: Bool?
@@ -116,7 +114,7 @@ package struct ResumePlan: Codable, Sendable {
     /// Covers all that the plan takes and loses.
     package var id: String {
         var bytes = clockJump?.fingerprint ?? []
-        for region in regions where !(region.taken + region.lost).isEmpty || region.state == .olderRelease {
+        for region in regions where !(region.taken + region.lost).isEmpty {
             bytes.write(region.region)
             bytes.write(region.taken.digest)
             bytes.write(region.lost.digest)

@@ -9,12 +9,11 @@ struct ResumeRequest: AdminRequest {
     var takesNewer: Bool
     /// The ID of the plan that the operator has confirmed; nil for a dry run.
     var plan: String?
-    /// Nil from a command of release 0.11.0, which does not show all that a reverted cluster loses.
-    var acceptsLoss: Bool?
-    /// False for an unattended job, and nil from a release that does not show a jump of the clocks in its plan.
-    var confirmsClockJump: Bool?
-    /// Nil from a release whose plan shows neither former members nor a backup that is given up.
-    var showsRecoveries: Bool?
+    var acceptsLoss: Bool
+    /// False for an unattended job.
+    var confirmsClockJump: Bool
+    /// Whether the plan may decide about former members, and give up a backup. False for an unattended job.
+    var showsRecoveries: Bool
 
     static let path = ["resume", "_0"]
     static let impact = AdminImpact.needsConsent
@@ -36,12 +35,11 @@ struct ResumeRequest: AdminRequest {
         let revert = try await RevertResumer(regions.localCluster, backup: backup)
         try await revert?.extend(&result)
         result.backupSchedule = try backup.droppedSchedule()
-        recovery.extend(&result, takesNewer: takesNewer, offersDecisions: showsRecoveries == true)
+        recovery.extend(&result, takesNewer: takesNewer, offersDecisions: showsRecoveries)
         if plan != nil {
-            guard acceptsLoss == true || !result.needsConsentToLoss else {
+            guard acceptsLoss || !result.needsConsentToLoss else {
                 throw CommandFailure(
-                    "nothing was changed, because the plan loses changes; to go without them, pass --accept-data-loss"
-                        + (acceptsLoss == nil ? " to the command of this node's release" : ""))
+                    "nothing was changed, because the plan loses changes; to go without them, pass --accept-data-loss")
             }
             result = try await regions.resume(result, takingNewer: takesNewer, approvedID: plan)
             if result.failure == nil {
@@ -50,7 +48,7 @@ struct ResumeRequest: AdminRequest {
             }
         }
         result.plan = result.id
-        if confirmsClockJump != true { result.clockJump = nil }
+        if !confirmsClockJump { result.clockJump = nil }
         if result.backupSchedule != nil { result.backupProblem = backup.storeProblem }
         if plan != nil {
             try await result.clockJump?.confirm(on: node)

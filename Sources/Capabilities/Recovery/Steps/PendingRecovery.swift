@@ -8,14 +8,10 @@ internal import Node
 internal import Operator
 internal import State
 
-/// Keeps a `RecoveryRecord` in the survivor's data directory until the cluster has the level that stores it.
+/// Reads the `RecoveryRecord` that release 0.13.0 left in the survivor's data directory, if it recovered a cluster whose
+/// level could not store it.
 struct PendingRecovery: Sendable {
     let directory: DataDirectory
-
-    func save(_ record: RecoveryRecord) throws {
-        let bytes = record.encoded
-        try DurableFile.write(bytes.span.bytes, to: directory.pendingRecoveryFile)
-    }
 
     func load() throws -> RecoveryRecord? {
         guard access(directory.pendingRecoveryFile, F_OK) == 0 else { return nil }
@@ -30,7 +26,7 @@ struct PendingRecovery: Sendable {
     func store(on node: NodeContext) async {
         await PeriodicTask("store the record of a recovery", node.store, node.logger).run {
             guard let record = try load() else { return nil }
-            guard try node.store.level() >= .v0_13 else { return .seconds(1) }
+            guard try node.store.level() >= .oldestServed else { return .seconds(1) }
             try await node.member.stateHandle.proposeAndWait(.recovery(.begin(record))).throwIfRefused()
             try DurableFile.remove(directory.pendingRecoveryFile)
             return nil

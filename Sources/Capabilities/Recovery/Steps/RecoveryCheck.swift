@@ -36,8 +36,8 @@ final class RecoveryCheck: LeaderTask {
             if isFirstRound { try await state.catchUpUnlessStalled() }
             isFirstRound = false
             guard let record = try store.recoveryRecord() else {
-                // The survivor stores its record once the upgrade has finished.
-                return try store.level() < .v0_13 || pending.load() != nil ? Self.retryDelay : watchInterval
+                // The survivor may be about to store its record.
+                return try pending.load() != nil ? Self.retryDelay : watchInterval
             }
             guard let former = record.backup, record.isWatched(at: state.now) else { return nil }
             let began = ContinuousClock.now
@@ -89,16 +89,14 @@ final class RecoveryCheck: LeaderTask {
                 advice: "Bring back the region's nodes or the network. If it is lost for good: "
                     + "conclave region remove \($0) --data-dir DIRECTORY")
         }
-        let isWaitingForUpgrade = try pending.load()?.isBackupUncompared == true
-        guard try isWaitingForUpgrade || store.recoveryRecord()?.isBackupUncompared == true else { return findings }
+        guard try pending.load()?.isBackupUncompared == true || store.recoveryRecord()?.isBackupUncompared == true
+        else { return findings }
         findings.append(
             Finding(
                 RecoveryFindingCode.recoveryUnchecked, subject: "backup",
                 text: "The backup has not been compared \(consequence)" + (problem.map { ": \($0)." } ?? "."),
-                advice: isWaitingForUpgrade
-                    ? "Finish the upgrade. The leader then compares the backup."
-                    : "Let the leader read the backup, as by mounting its volume. If it is lost for good: "
-                        + "conclave operator resume --data-dir DIRECTORY"))
+                advice: "Let the leader read the backup, as by mounting its volume. If it is lost for good: "
+                    + "conclave operator resume --data-dir DIRECTORY"))
         return findings
     }
 }

@@ -25,7 +25,7 @@ struct RecoveryResumer {
         isGivenUp = try localCluster.isGivenUp()
     }
 
-    /// - Parameter offersDecisions: False for a command of release 0.12.0, which would not show them.
+    /// - Parameter offersDecisions: False for an unattended job, whose plan nobody reads.
     func extend(_ plan: inout ResumePlan, takesNewer: Bool, offersDecisions: Bool) {
         if record?.isSalvage == true, takesNewer, plan.regions.contains(where: { !$0.lost.isEmpty }) {
             plan.isSalvageBehindRegion = true

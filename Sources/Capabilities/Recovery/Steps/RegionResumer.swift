@@ -13,8 +13,6 @@ internal import State
 package struct RegionResumer: Sendable {
     /// How long a command waits for a region from which nothing arrives. The leader keeps trying.
     private static let resumeStallTimeout = Duration.seconds(20)
-    /// How long a restored node may take to finish its upgrade, and a region to dial it.
-    private static let levelTimeout = Duration.seconds(6)
     private static let takeoverCheckTimeout = Duration.seconds(5)
 
     let localCluster: LocalClusterContext
@@ -95,7 +93,7 @@ package struct RegionResumer: Sendable {
         let isActive = try store.timeline().isActive
         guard try !isActive || !regions.isEmpty || !store.permissions().rotate.isAllowed else { return }
         // Stores the holds first, since only a cluster that is not the successor yet implies them.
-        if !isActive, try store.level() >= .v0_11 {
+        if !isActive {
             for region in regions { try await propose(.hold(region: region, .awaitingOperator(problem: nil))) }
         }
         try await localCluster.declareSuccession(on: group, overrulesRecovery: overrulesRecovery)
@@ -114,19 +112,15 @@ package struct RegionResumer: Sendable {
             resumesRotations: try !store.permissions().rotate.isAllowed)
         plan.rejectedBy = try store.timeline().rejectedBy
         for region in regions {
-            switch try await compare(with: region, policy) {
-            case .unreachable: plan.regions.append(.init(region: region, state: .unreachable))
-            case .unsupported: plan.regions.append(.init(region: region, state: .olderRelease))
-            case .compared(let differences):
-                let changes = try await localCluster.runtime.runBlocking {
-                    try ResumeChanges(differences, with: region, policy, in: store)
-                }
-                plan.regions.append(
-                    .init(
-                        region: region, state: .compared, taken: changes.taken, lost: changes.lost,
-                        notes: changes.notes
-                    ))
+            guard let differences = try await localCluster.compare(with: region, for: .resume) else {
+                plan.regions.append(.init(region: region, state: .unreachable))
+                continue
             }
+            let changes = try await localCluster.runtime.runBlocking {
+                try ResumeChanges(differences, with: region, policy, in: store)
+            }
+            plan.regions.append(
+                .init(region: region, state: .compared, taken: changes.taken, lost: changes.lost, notes: changes.notes))
         }
         for index in plan.regions.indices { try await addChangesLostByPrimary(to: &plan.regions[index]) }
         return plan
@@ -147,28 +141,6 @@ package struct RegionResumer: Sendable {
         if !arns.isEmpty { region.newerHere = arns }
     }
 
-    /// Learns both feature levels first, since the stored ones are as old as the backup.
-    private func compare(with region: String, _ policy: ResumeHold.Policy) async throws -> ComparisonResult {
-        let store = localCluster.store
-        guard try await localCluster.wait(for: Self.levelTimeout, until: { try store.level() >= .v0_11 }) else {
-            return .unsupported
-        }
-        if try !store.comparisons.canCompare(with: region), let remote = try store.replicas.region(region)?.region {
-            let dialer = RegionDialer(localCluster: localCluster, region: remote, group: group)
-            if remote.endpoints.isEmpty {
-                _ = try await localCluster.wait(for: Self.levelTimeout) {
-                    try store.comparisons.canCompare(with: region)
-                }
-            } else if let greeting = try? await dialer.connect().greeting {
-                try await localCluster.updateLevel(greeting.level, ofRegion: region)
-            } else if policy != .leaveOrphans {
-                // `conclave region resume` goes on with a warning, as scripts for release 0.10.0 expect.
-                return .unreachable
-            }
-        }
-        return try await localCluster.compare(with: region, for: .resume)
-    }
-
     private func execute(_ plan: ResumePlan, _ policy: ResumeHold.Policy) async throws -> ResumePlan {
         let store = localCluster.store
         try await declareSuccession(overrulesRecovery: plan.overrulesRecovery == true)
@@ -187,9 +159,6 @@ package struct RegionResumer: Sendable {
     }
 
     private func approve(_ region: ResumePlan.PausedRegion, _ policy: ResumeHold.Policy) async throws {
-        guard try localCluster.store.level() >= .v0_11 else {
-            return try await localCluster.proposeAndWait(.setPaused(false, region: region.region)).throwIfRefused()
-        }
         // Nothing is taken from a region whose changes the operator has not seen.
         let isUnseen = region.state == .unreachable && policy == .takeNewer
         let hold = ResumeHold.approved(isUnseen ? .keepRestored : policy, losses: region.lost.digest)
@@ -205,7 +174,6 @@ package struct RegionResumer: Sendable {
                 "a resume lets a restored region overwrite changes that it may lack",
                 metadata: ["region": "\(region.region)", "arn": "\(arn)"])
         }
-        if region.state == .olderRelease { try await propose(.release(region: region.region, hold)) }
     }
 
     /// Returns when the leader has carried out the region's approval, or makes no progress.

@@ -8,9 +8,9 @@ internal import Processes
 internal import Rotation
 internal import State
 
-/// Resumes the rotations that a restore or a promotion has paused. Nodes of release 0.9.0 answer without a body.
+/// Resumes the rotations that a restore or a promotion has paused.
 struct ResumeRotationsRequest: AdminRequest {
-    /// In both options, nil stands for false, so that a request without them is that of release 0.9.0.
+    /// In both options, nil stands for false.
     let withoutStandby: Bool?
     let useOwnFunctions: Bool?
 
@@ -19,8 +19,8 @@ struct ResumeRotationsRequest: AdminRequest {
         let overdue: [OverdueDeletion]
         /// When the overdue resources will be deleted; nil if nothing is overdue.
         let deletedAt: String?
-        /// How many login checks were requested; nil if the cluster's level does not allow them.
-        let loginCheckCount: Int?
+        /// How many login checks were requested.
+        let loginCheckCount: Int
         /// How many dormant rotations were started. This and the next two are nil if there was none to start.
         let takenOverCount: Int?
         let functions: [DormancyReport.Function]?
@@ -37,17 +37,11 @@ struct ResumeRotationsRequest: AdminRequest {
             ["withoutStandby": withoutStandby?.description, "useOwnFunctions": useOwnFunctions?.description])
     }
 
-    func answer(on node: NodeContext) async throws -> Report? {
+    func answer(on node: NodeContext) async throws -> Report {
         let store = node.store
         let member = node.member
         let gate = try node.services().state.rotationGate
         try await member.catchUp()
-        if try store.level() < .v0_10, let hold = try store.deletionHold(at: member.stateHandle.now),
-            try !store.deletions(heldBy: hold, limit: 1).isEmpty
-        {
-            throw CommandFailure(
-                "what is overdue would be deleted at once, because the upgrade is not finished; finish it first")
-        }
         if try !store.permissions().rotate.isAllowed {
             let regions = try RegionResumer(on: node)
             try regions.requireAcceptedRevert()
@@ -58,7 +52,7 @@ struct ResumeRotationsRequest: AdminRequest {
         // Requests the checks before the pause ends, so that no rotation starts ahead of its check.
         var loginCheckCount = try await requestLoginChecks(on: node)
         let report = try await member.stateHandle.resumeDormantRotations(prefersOwnFunctions: useOwnFunctions == true)
-        loginCheckCount? += report?.resumedCount ?? 0
+        loginCheckCount += report?.resumedCount ?? 0
         let outcome = try await member.proposeAndWait(Command(FunctionCommand.resumeAllRotations))
         guard outcome == .done else { throw CommandFailure("rotations cannot be resumed: \(outcome)") }
         try await member.catchUp()
@@ -75,10 +69,9 @@ struct ResumeRotationsRequest: AdminRequest {
 
     /// Requests a check of every login while the cluster is paused, and afterwards of those that are still in doubt.
     ///
-    /// - Returns: The number of checks; nil if the cluster's level does not allow them.
-    private func requestLoginChecks(on node: NodeContext) async throws -> Int? {
+    /// - Returns: The number of checks.
+    private func requestLoginChecks(on node: NodeContext) async throws -> Int {
         let store = node.store
-        guard try store.level() >= .v0_10 else { return nil }
         let secrets = try await runBlocking {
             try !store.permissions().rotate.isAllowed
                 ? store.rotations.secretsWithRotatedLogins() : store.rotations.unverifiedLogins().map(\.arn)

@@ -6,7 +6,7 @@ internal import Replicas
 package import State
 
 /// Fetches one account from a following region into its restored home, page by page. The identities replace the local
-/// ones in one log entry, and only if no local change is lost. Since ``FeatureLevel/v0_11``.
+/// ones in one log entry, and only if no local change is lost.
 ///
 /// A request is `account | last row key | number of root keys received`, and a response
 /// `optional (optional version | part)`. The response is nil unless the account follows the caller there.

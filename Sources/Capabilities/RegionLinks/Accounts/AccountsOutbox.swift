@@ -84,21 +84,18 @@ struct AccountsOutbox: Sendable {
         guard let home, home.includes(region), try store.replicas.deliveryPermission(to: region).isAllowed else {
             return nil
         }
-        let isVersioned = try min(store.level(), store.replicas.level(ofRegion: region) ?? .v0_1) >= .v0_11
         if deferredRequest == nil, home.region == store.scope.region {
-            deferredRequest = try await makeHomeRequest(home, canStartRound: canStartRound, isVersioned: isVersioned)
-        } else if deferredRequest == nil, home.region == region, isVersioned {
+            deferredRequest = try await makeHomeRequest(home, canStartRound: canStartRound)
+        } else if deferredRequest == nil, home.region == region {
             deferredRequest = try await homeCheck.nextRequest(to: home, of: cluster)
         }
         // Revocations are read after the rows and sent before them, so that no row arrives without its revocation.
-        guard isVersioned, let batch = try revocations.nextBatch(in: cluster) else { return deferredRequest.take() }
+        guard let batch = try revocations.nextBatch(in: cluster) else { return deferredRequest.take() }
         staleAccounts.formUnion(batch.filter { $0.status == .lifted }.map(\.account))
         return .mergeRevocations(batch)
     }
 
-    private mutating func makeHomeRequest(_ home: AccountsHome, canStartRound: Bool, isVersioned: Bool) async throws
-        -> AccountsRequest?
-    {
+    private mutating func makeHomeRequest(_ home: AccountsHome, canStartRound: Bool) async throws -> AccountsRequest? {
         let store = cluster.store
         let isHeartbeatDue = canStartRound && cluster.runtime.now - lastRequestAt > Self.heartbeatInterval
         if home != announcedHome || remoteAccounts == nil && isHeartbeatDue {
@@ -113,7 +110,7 @@ struct AccountsOutbox: Sendable {
             try await confirmDelivered(try store.sharedAccounts.pending(for: region))
             return nil
         }
-        if remainingAccounts.isEmpty, isVersioned, !unlistedRootKeys.isEmpty {
+        if remainingAccounts.isEmpty, !unlistedRootKeys.isEmpty {
             let page = Array(unlistedRootKeys.prefix(AccountsRequest.accountCountMax))
             unlistedRootKeys.removeFirst(page.count)
             return .retainRootKeys(page, isLast: unlistedRootKeys.isEmpty)
@@ -123,7 +120,7 @@ struct AccountsOutbox: Sendable {
         while let (account, rootKeys) = remainingAccounts.first {
             do {
                 if let request = try remoteAccounts?[account, default: RemoteAccount(account)].nextRequest(
-                    in: store, rootKeys: rootKeys, isVersioned: isVersioned)
+                    in: store, rootKeys: rootKeys)
                 {
                     return request
                 }
@@ -144,7 +141,7 @@ struct AccountsOutbox: Sendable {
         let index = cluster.state.applier.accountChangeIndex
         guard index != roundStartIndex || !staleAccounts.isEmpty else { return }
         for account in exchange(&staleAccounts, with: []) { remoteAccounts?[account] = nil }
-        // A region of an earlier release gets the list after its upgrade, so the list must stay current until then.
+        // The list must stay current until it is sent.
         let listsRootKeys = roundStartIndex == nil || !unlistedRootKeys.isEmpty
         await cluster.handle.waitUntilVisible()
         // `accountChangeIndex` rises just before its change is committed. Taking the minimum triggers another round in that

@@ -28,15 +28,13 @@ struct RemoteAccount: Sendable {
 
     /// Returns the next request, or nil if nothing differs. Sent data is assumed to arrive, because a failed request
     /// ends the session.
-    mutating func nextRequest(in store: StateStore, rootKeys: [StoredAccessKey], isVersioned: Bool) throws
-        -> AccountsRequest?
-    {
+    mutating func nextRequest(in store: StateStore, rootKeys: [StoredAccessKey]) throws -> AccountsRequest? {
         if let digest = uncomparedDigest.take() {
             let localDigests = try [RowDigest](of: account, in: store)
             if localDigests.digest == digest { addDigests(localDigests, isLast: true) }
         }
         if let listCursor { return .listRowDigests(account, after: listCursor) }
-        if queuedParts.isEmpty { try queueDifferences(store, rootKeys, isVersioned: isVersioned) }
+        if queuedParts.isEmpty { try queueDifferences(store, rootKeys) }
         return try queuedParts.popFirst().map {
             .storePart(account, try PlaintextAccountPart($0, of: account, store.keyring))
         }
@@ -52,9 +50,7 @@ struct RemoteAccount: Sendable {
         listCursor = isLast ? nil : digests.last?.key
     }
 
-    private mutating func queueDifferences(_ store: StateStore, _ localRootKeys: [StoredAccessKey], isVersioned: Bool)
-        throws
-    {
+    private mutating func queueDifferences(_ store: StateStore, _ localRootKeys: [StoredAccessKey]) throws {
         let rowsToSend = try changedRows(store)
         // An earlier release may have written a slightly oversized row. Fail here, so that the account is skipped:
         // resending the row forever would also block the replication of secrets.
@@ -71,9 +67,8 @@ struct RemoteAccount: Sendable {
         for key in keysToSend { isActiveByRootKey[key.id] = key.isActive }
 
         let version =
-            try isVersioned
-            ? store.environment.read { try store.sharedAccounts.accountVersion(of: account, in: $0) }
-                ?? .initial(in: store) : nil
+            try store.environment.read { try store.sharedAccounts.accountVersion(of: account, in: $0) }
+            ?? .initial(in: store)
         queuedParts = AccountPart.split(rowsToSend, keysToSend, version: version)[...]
     }
 

@@ -93,7 +93,7 @@ package struct ComparisonChannel: DeliveryChannel {
     private mutating func startRun() throws -> Run? {
         guard now >= nextPollAt else { return nil }
         nextPollAt = now + Outbox.pollInterval / 2
-        for purpose in ComparisonPurpose.allCases where try store.comparisons.canCompare(with: region, for: purpose) {
+        for purpose in ComparisonPurpose.allCases {
             let record = try store.comparisons.record(of: region, for: purpose)
             guard record.isOpen || purpose == .verification && now >= nextVerificationAt,
                 try !purpose.isVerification || isDelivering()

@@ -2,13 +2,6 @@ package import Crypto
 package import Replicas
 internal import State
 
-package enum ComparisonResult: Equatable, Sendable {
-    case compared([Difference])
-    /// One of the two regions has not reached the level of the comparison's purpose.
-    case unsupported
-    case unreachable
-}
-
 /// Lets any node have the regions compared by the node that has the delivery session.
 extension LocalClusterContext {
     private static let comparisonPollInterval = Duration.milliseconds(50)
@@ -25,26 +18,22 @@ extension LocalClusterContext {
     /// Requests a new comparison, and waits for its result. The request stays open if there is none.
     ///
     /// - Parameter stallTimeout: How long to wait without any progress.
+    /// - Returns: Nil if the region does not answer.
     package func compare(
         with region: String, for purpose: ComparisonPurpose, acceptedPlan: Digest? = nil,
         stallTimeout: Duration = .seconds(10)
-    ) async throws -> ComparisonResult {
-        // The level of a region that has just been paired is not known yet.
-        guard try min(store.level(), store.replicas.level(ofRegion: region) ?? .newest) >= purpose.level else {
-            return .unsupported
-        }
+    ) async throws -> [Difference]? {
         let request = try await requestComparison(with: region, for: purpose, acceptedPlan: acceptedPlan)
         var progress = (count: UInt64(0), at: runtime.now)
         while runtime.now - progress.at < stallTimeout {
             try await runtime.sleep(for: Self.comparisonPollInterval)
             await handle.waitUntilVisibleOrStalled()
             if let differences = try store.comparisons.differences(from: region, for: purpose, answering: request) {
-                return .compared(differences)
+                return differences
             }
-            if let level = try store.replicas.level(ofRegion: region), level < purpose.level { return .unsupported }
             let count = try store.comparisons.record(of: region, for: purpose).pageCount
             if count != progress.count { progress = (count, runtime.now) }
         }
-        return .unreachable
+        return nil
     }
 }

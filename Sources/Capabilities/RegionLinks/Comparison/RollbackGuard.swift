@@ -53,9 +53,7 @@ struct RollbackGuard: Sendable {
     /// Returns the request that must precede any other, if there is one.
     mutating func nextRequest() async throws -> Delivery? {
         switch state {
-        case .unchecked:
-            guard try localCluster.store.comparisons.canCompare(with: region) else { return nil }
-            return Self.request(storing: nil, in: session)
+        case .unchecked: return Self.request(storing: nil, in: session)
         case .comparing(let comparison):
             localCluster.store.revertChecks.recordProgress()
             let request = try await localCluster.runtime.runBlocking { try comparison.nextRequest() }

@@ -1,11 +1,12 @@
 internal import PeerLinks
+internal import State
 internal import TLS
 
 /// Why another region could not be reached or did not respond. The description completes a sentence that starts with
 /// the region's address or name.
 package enum RegionLinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
     case unreachable
-    /// The listener is not a Conclave node, or runs a release that does not support regions.
+    /// The listener is not a Conclave node.
     case notANode
     /// The peer's certificate belongs to a cluster other than the paired one or the one named in the token.
     case wrongCluster
@@ -15,6 +16,8 @@ package enum RegionLinkFailure: Error, Hashable, Sendable, CustomStringConvertib
     case notPaired
     /// The peer descends from the paired cluster, but does not serve the region.
     case notSuccessor
+    /// The peer has greeted below `FeatureLevel.oldestServed`.
+    case levelTooLow
     /// The connection closed before the response arrived. The request may have been executed.
     case closed
     case timedOut
@@ -28,6 +31,9 @@ package enum RegionLinkFailure: Error, Hashable, Sendable, CustomStringConvertib
         case .clockSkew: "has a certificate that is not valid at this node's time; set the clocks of both"
         case .notPaired: "does not know this cluster, or no longer; pair the two again"
         case .notSuccessor: "answers only from a restored copy or a superseded cluster; run 'conclave status' there"
+        case .levelTooLow:
+            "has not finished its upgrade to release \(FeatureLevel.oldestServed.release ?? "") or later, "
+                + "and replication waits until it is upgraded"
         case .closed: "ended the connection before it answered"
         case .timedOut: "did not answer in time"
         case .malformed: "gave an invalid answer; run the same version of conclave in both regions"

@@ -4,7 +4,7 @@ internal import Logging
 package import Replicas
 internal import State
 
-/// The CA information that paired regions exchange in every greeting request and response. Since `FeatureLevel.v0_9`.
+/// The CA information that paired regions exchange in every greeting request and response.
 struct CAUpdate: Equatable {
     /// The sender's CA bundle. Nil while the sender has paused the pairing, because it may be a restored copy whose
     /// original is still running.
@@ -51,7 +51,7 @@ extension LocalClusterContext {
     /// Applies a CA update from the region's node with `certificate`, and records whether the region trusts this
     /// cluster's current bundle.
     func applyCAUpdate(_ update: CAUpdate?, of region: Region, from certificate: Certificate) async throws {
-        guard let update, try store.level() >= .v0_9 else { return }
+        guard let update else { return }
         if let pem = update.senderCAPEM, region.acceptsCABundle(pem, from: certificate) {
             let command = CACommand.trustPairedCluster(
                 region.name, authoritiesPEM: pem, replacing: Digest(ofBundle: region.caPEM))
@@ -73,9 +73,7 @@ extension LocalClusterContext {
 }
 
 extension ByteWriter {
-    /// - Parameter level: The sender's feature level.
-    mutating func write(_ update: CAUpdate?, at level: FeatureLevel) {
-        guard level >= .v0_9 else { return }
+    mutating func write(caUpdate update: CAUpdate?) {
         write(optional: update) { writer, update in
             writer.write(optional: update.senderCAPEM) { $0.write($1) }
             writer.write(raw: update.trustedBundleDigest.bytes)
@@ -84,9 +82,8 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    /// - Parameter level: The sender's feature level.
-    mutating func caUpdate(at level: FeatureLevel) throws(DecodingFailure) -> CAUpdate? {
-        guard level >= .v0_9, try flag() else { return nil }
+    mutating func caUpdate() throws(DecodingFailure) -> CAUpdate? {
+        guard try flag() else { return nil }
         return CAUpdate(senderCAPEM: try flag() ? try regionInfoText() : nil, trustedBundleDigest: try digest())
     }
 }

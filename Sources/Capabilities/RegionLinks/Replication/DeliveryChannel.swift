@@ -2,7 +2,7 @@ package import NIOCore
 package import Crypto
 internal import State
 
-/// One subject of a delivery session besides accounts and secrets. Since ``FeatureLevel/v0_10``.
+/// One subject of a delivery session besides accounts and secrets.
 ///
 /// A channel is created for each session, and must start from the replicated state alone. Its requests reach the other
 /// region whichever side dials, as far as its ``access`` allows. Any error ends the session.
@@ -34,7 +34,7 @@ package enum ChannelAccess: Sendable {
     /// Only in a delivery session, so never while this cluster has paused the region.
     case session
     /// Also while the region is paused, provided that it accepts this cluster. Such a request has the session 0, and
-    /// answering it must change nothing. Since ``FeatureLevel/v0_11``.
+    /// answering it must change nothing.
     case whilePaused
     /// Like `whilePaused`, but also in a restored copy. The answer must contain no value.
     case fromCopy

@@ -30,8 +30,6 @@ final class InboundRegionConnection: Sendable {
     private let outbox = Mutex<(source: any DeliverySource, mode: LinkMode)?>(nil)
     /// The caller's cluster. It has no rights until a greeting is judged.
     private let remote = Mutex(RemoteCluster(verdict: .refused))
-    /// The feature level of the caller's cluster, from its last greeting.
-    private let remoteLevel = Mutex(FeatureLevel.v0_5)
 
     init(_ certificate: Certificate, of localCluster: LocalClusterContext) {
         self.certificate = certificate
@@ -108,7 +106,7 @@ final class InboundRegionConnection: Sendable {
         do {
             judged = try await SuccessionArbiter(
                 localCluster: localCluster, group: MultiThreadedEventLoopGroup.singleton, region: region,
-                certificate: certificate, introduction: greeting.introduction, reportedMembers: greeting.members
+                certificate: certificate, introduction: greeting.introduction
             ).judge()
             try localCluster.predecessorTracker.recordGreeting(
                 greeting.introduction, from: region, in: localCluster.store)
@@ -116,7 +114,6 @@ final class InboundRegionConnection: Sendable {
             judged = nil
         }
         remote.withLock { $0 = judged ?? RemoteCluster(verdict: .refused) }
-        remoteLevel.withLock { $0 = greeting.level }
         if let judged, try localCluster.isIncumbent(judged, of: region),
             let caller = try localCluster.store.replicas.region(region)
         {
@@ -126,18 +123,18 @@ final class InboundRegionConnection: Sendable {
         var introduction = try localCluster.introduction(to: caller, judging: judged)
         guard caller.isCurrentNode(certificate) else {
             // Tells a node that may be stolen nothing about this cluster's nodes.
-            introduction?.members = RegionMembership()
-            introduction?.endpoints = []
+            introduction.members = RegionMembership()
+            introduction.endpoints = []
             return GreetingResponse(
                 dialsCaller: true, endpoints: [], members: RegionMembership(), level: try localCluster.store.level(),
                 introduction: introduction)
         }
-        if greeting.introduction?.isProbe == true {
+        if greeting.introduction.isProbe {
             var hasQuorum = true
             do { try await localCluster.handle.catchUpUnlessStalled() } catch { hasQuorum = error == .diskFull }
             // A lagging node of a reverted cluster would otherwise pass for its original.
             introduction = try localCluster.introduction(to: caller, judging: judged)
-            if !hasQuorum { introduction?.claimsRegion = false }
+            if !hasQuorum { introduction.claimsRegion = false }
         }
         let isLinked = localCluster.senderTracker.hasSender(in: region, at: localCluster.runtime.now)
         return GreetingResponse(
@@ -151,13 +148,15 @@ final class InboundRegionConnection: Sendable {
 
     private func answer(_ request: RegionFrame, from caller: RegionRecord) async throws -> RegionFrame {
         let region = caller.region.name
-        let (remote, level) = (remote.withLock { $0 }, remoteLevel.withLock { $0 })
+        let remote = remote.withLock { $0 }
         if request.kind != .greet { try await answerChallenge(to: caller) }
         switch request.kind {
         case .greet:
-            let greeting = try GreetingRequest(decoding: request.body)
+            guard let greeting = try GreetingRequest.decode(request.body) else {
+                return try await refuseLevel(of: caller)
+            }
             // A caller that has noticed its revert keeps its link, but is no longer the cluster that is challenged.
-            if greeting.introduction?.timeline.id == remote.timeline { try await answerChallenge(to: caller) }
+            if greeting.introduction.timeline.id == remote.timeline { try await answerChallenge(to: caller) }
             let response = try await respond(to: greeting, from: region)
             return RegionFrame(kind: .greeted, body: response.body)
         case .beginSession:
@@ -165,7 +164,7 @@ final class InboundRegionConnection: Sendable {
             return RegionFrame(kind: .sessionBegun, body: try await localCluster.beginSession(from: region).body)
         case .deliver:
             let delivery = try Delivery(decoding: request.body)
-            let answer = try await localCluster.answer(delivery, from: remote, of: caller, at: level)
+            let answer = try await localCluster.answer(delivery, from: remote, of: caller)
             // A cluster that still yields only reads the checkpoint, and nobody must yield to it.
             if delivery.session != ReadOnlyOutbox.session, delivery.kind != .checkpoint {
                 localCluster.senderTracker.recordDelivery(
@@ -180,15 +179,27 @@ final class InboundRegionConnection: Sendable {
             let (start, mode) = (try SessionStart(decoding: request.body), try localCluster.linkMode(for: caller))
             let source: any DeliverySource =
                 if mode.isPaused || start.number == ReadOnlyOutbox.session {
-                    try ReadOnlyOutbox(to: region, at: level, in: mode, of: localCluster)
+                    ReadOnlyOutbox(to: region, in: mode, of: localCluster)
                 } else {
-                    try await Outbox(start, to: region, at: level, of: localCluster)
+                    try await Outbox(start, to: region, of: localCluster)
                 }
             outbox.withLock { $0 = (source, mode) }
             return RegionFrame(kind: .sessionOpened, body: ByteBuffer())
         case .refusal, .pair, .paired, .greeted, .sessionBegun, .delivered, .sessionOpened, .fetched:
             throw RegionRefusal.malformed
         }
+    }
+
+    /// A cluster below `FeatureLevel.oldestServed` gets no rights. It still counts as alive, so that no successor takes
+    /// its place.
+    private func refuseLevel(of caller: RegionRecord) async throws -> RegionFrame {
+        let region = caller.region.name
+        if caller.isCurrentNode(certificate), try localCluster.store.replicas.succession(ofRegion: region).isChallenged
+        {
+            _ = try await localCluster.handle.proposeAndWait(
+                Command(SuccessionCommand.setChallenged(region: region, false)))
+        }
+        return RegionRefusal.levelTooLow.frame
     }
 
     private func answerChallenge(to caller: RegionRecord) async throws {

@@ -20,17 +20,4 @@ extension LocalClusterContext {
         }
         return delivery
     }
-
-    /// Authorizes an overwrite in a region whose release cannot report the conflicting secret. Only the account's root
-    /// may overwrite, since any other caller could be denied by a policy there.
-    func authorizeOverwriteIfRoot(_ pending: PendingDelivery) -> PendingDelivery {
-        guard let requester = pending.requester else { return pending }
-        var delivery = pending
-        if overwriteAuthorizer?.isRoot(requester, of: pending.copy.account) == true {
-            delivery.allowOverwrite(of: nil)
-        } else {
-            delivery.cancelOverwrite(.overwriteUndecided)
-        }
-        return delivery
-    }
 }

@@ -17,15 +17,10 @@ extension LocalClusterContext {
         return SessionStart(number: number, historyID: history)
     }
 
-    /// - Parameter level: The sending region's feature level.
     /// - Returns: The response body.
-    func receive(_ delivery: Delivery, from region: String, at level: FeatureLevel = .newest) async throws -> ByteBuffer
-    {
+    func receive(_ delivery: Delivery, from region: String) async throws -> ByteBuffer {
         switch delivery.kind {
-        case .secrets:
-            try await receive(delivery.batch, from: region, session: delivery.session).map {
-                $0.compatibleResult(at: level)
-            }.body
+        case .secrets: try await receive(delivery.batch, from: region, session: delivery.session).body
         case .digests:
             try await compareDigests(
                 try CopyDigest.decode(delivery.batch.bytes), from: region, session: delivery.session
@@ -65,8 +60,8 @@ extension LocalClusterContext {
         return ByteBuffer(bytes: try store.replicas.answerNameConflictQuery(request.bytes, for: region))
     }
 
-    /// Cancels forced overwrites of secrets whose policy has any Deny statement. A region on an earlier release does
-    /// not check whether its caller may overwrite a secret here, so any Deny might apply to that caller.
+    /// Cancels forced overwrites of secrets whose policy has any Deny statement, if the request was stored without its
+    /// caller. Any Deny might apply to that caller.
     private func cancelUnsafeOverwrites(from copies: inout [SecretCopy<SecretBytes>], of region: String) async throws {
         let forcedIndices = copies.indices.filter { copies[$0].isUncheckedOverwrite }
         guard !forcedIndices.isEmpty else { return }

@@ -7,7 +7,7 @@ package import Secrets
 package import State
 
 /// Asks another region for the secrets that already have certain names there. The response has the
-/// attributes that policies evaluate. Since ``FeatureLevel/v0_9``.
+/// attributes that policies evaluate.
 ///
 ///     request:   list of (account | name)
 ///     response:  list of optional (suffix | primary region | type | tags | policy | rotation function),

@@ -56,16 +56,8 @@ package struct Outbox: Sendable {
     private let localCluster: LocalClusterContext
     private let region: String
     private let session: UInt64
-    /// Whether the region's release accepts read notifications. If not, they are dropped.
-    private let supportsReadNotifications: Bool
-    /// Whether the region's release supports name conflict queries, and updates of tags and policies without values.
-    private let supportsAttributeUpdates: Bool
-    /// Whether the region's release accepts the author of a version.
-    private let supportsAuthors: Bool
     private var rollbackGuard: RollbackGuard
     private var accountsOutbox: AccountsOutbox
-    /// Whether both regions support standby rules. If not, there are no channels, and a rule's replicas wait.
-    private let supportsStandby: Bool
     private var channels: [any DeliveryChannel]
     /// Whether a channel has sent a request in this pass. It may have more, so the next round starts without a delay.
     private var isChannelBusy = false
@@ -82,32 +74,23 @@ package struct Outbox: Sendable {
     private var lastCommit: (index: UInt64, at: ContinuousClock.Instant)
     /// Whether digests are sent ahead of each batch. True in the first round, because after a partition or a restore
     /// the region may already have many of the pending changes.
-    private var comparesDigests: Bool
+    private var comparesDigests = true
     /// Deliveries that are backing off, for example because a local or remote key is unusable. They still count towards
     /// the region's lag.
     private var backoff: DeliveryBackoff
 
     /// Stores the remote region's history ID. That write is also a barrier: afterwards this node sees everything that
     /// earlier sessions sent and settled.
-    ///
-    /// - Parameter level: The remote region's feature level.
-    init(_ start: SessionStart, to region: String, at level: FeatureLevel, of localCluster: LocalClusterContext)
-        async throws
-    {
+    init(_ start: SessionStart, to region: String, of localCluster: LocalClusterContext) async throws {
         self.localCluster = localCluster
         roundStartedAt = localCluster.runtime.now
         backoff = DeliveryBackoff { [runtime = localCluster.runtime] in runtime.now }
         lastCommit = (0, localCluster.runtime.now)
         self.region = region
         session = start.number
-        comparesDigests = level >= .v0_6
-        supportsReadNotifications = level >= .v0_7
-        supportsAttributeUpdates = level >= .v0_9
-        supportsAuthors = level >= .v0_9
         rollbackGuard = RollbackGuard(to: region, session: start.number, of: localCluster)
         accountsOutbox = AccountsOutbox(to: region, of: localCluster)
-        supportsStandby = min(level, try localCluster.store.level()) >= .v0_10
-        channels = supportsStandby ? localCluster.channelTypes.map { $0.init(to: region, of: localCluster) } : []
+        channels = localCluster.channelTypes.map { $0.init(to: region, of: localCluster) }
         if let refusal = RegionRefusal(
             try await localCluster.proposeAndWait(.setHistoryID(of: region, to: start.historyID)))
         {
@@ -201,9 +184,8 @@ package struct Outbox: Sendable {
     }
 
     private mutating func nextSecretsDelivery() async throws -> Delivery? {
-        var pending = try localCluster.store.replicas.pendingDeliveries(to: region, after: cursor, skipping: backoff)
+        let pending = try localCluster.store.replicas.pendingDeliveries(to: region, after: cursor, skipping: backoff)
         cursor = pending.last.map { $0.isLast ? 0 : $0.secretNumber } ?? 0
-        if !supportsStandby { pending.removeAll(where: \.requiresStandbySupport) }
         sentCount += pending.count
         let deliveriesWithDigests =
             comparesDigests ? pending.compactMap { delivery in CopyDigest(delivery).map { (delivery, $0) } } : []
@@ -217,9 +199,6 @@ package struct Outbox: Sendable {
     private mutating func prepareDelivery(_ pending: [PendingDelivery]) async throws -> Delivery? {
         let indices = pending.indices.filter { pending[$0].requester != nil }
         guard !indices.isEmpty else { return try await copiesDelivery(of: pending) }
-        guard supportsAttributeUpdates else {
-            return try await copiesDelivery(of: pending.map { localCluster.authorizeOverwriteIfRoot($0) })
-        }
         state = .awaitingNameConflicts(batch: pending, forcedIndices: indices)
         return Delivery(
             session: session, kind: .nameConflicts,
@@ -234,22 +213,18 @@ package struct Outbox: Sendable {
         var blocked: [BlockedDelivery] = []
         var unsentResults: [(PendingDelivery, DeliveryResult)] = []
         for delivery in pending {
-            guard supportsReadNotifications || !delivery.copy.isReadNotification else {
-                unsentResults.append((delivery, .done))
-                continue
-            }
             guard !delivery.isAccountUnshared else {
                 unsentResults.append((delivery, .noAccount))
                 continue
             }
             do {
-                copies.append(try localCluster.store.replicas.decryptDelivery(delivery, withAuthors: supportsAuthors))
+                copies.append(try localCluster.store.replicas.decryptDelivery(delivery, withAuthors: true))
                 sent.append(delivery)
             } catch is KeyFailure {
                 unsentResults.append((delivery, .unreadable))
             } catch {
                 backoff.add(delivery)
-                if try canSendWithoutValues(delivery) { blocked.append((delivery, nil)) }
+                if delivery.withoutValues != nil { blocked.append((delivery, nil)) }
                 localCluster.logger.error(
                     "cannot read a secret for replication", metadata: ["region": "\(region)", "error": "\(error)"])
             }
@@ -366,7 +341,7 @@ package struct Outbox: Sendable {
         var blocked: [BlockedDelivery] = []
         var finalResults: [(PendingDelivery, DeliveryResult)] = []
         for (delivery, result) in results {
-            if result.blocksValues, try canSendWithoutValues(delivery) {
+            if result.blocksValues, delivery.withoutValues != nil {
                 blocked.append((delivery, result))
             } else {
                 finalResults.append((delivery, result))
@@ -376,18 +351,12 @@ package struct Outbox: Sendable {
         return blocked
     }
 
-    /// Whether the delivery's tags and policy can be sent without its values.
-    private func canSendWithoutValues(_ delivery: PendingDelivery) throws -> Bool {
-        try supportsAttributeUpdates && delivery.withoutValues != nil && localCluster.store.level() >= .v0_9
-    }
-
     private mutating func proposeSettlements(_ results: [(PendingDelivery, DeliveryResult)]) async throws {
         guard !results.isEmpty else { return }
         for (delivery, result) in results {
             if result.isRetryable { backoff.add(delivery) } else { backoff.remove(delivery) }
         }
-        let level = try localCluster.store.level()
-        let settlements = results.map { Settlement($0, $1.compatibleResult(at: level)) }
+        let settlements = results.map { Settlement($0, $1) }
         if let refusal = RegionRefusal(try await localCluster.propose(.settleDeliveries(region: region, settlements))) {
             throw refusal
         }

@@ -22,13 +22,11 @@ struct ReadOnlyOutbox: DeliverySource {
     /// The channel that awaits a response. It then rejoins ``channels`` at the end, so that all take turns.
     private var waitingChannel: (any DeliveryChannel)?
 
-    /// Sends nothing unless this cluster has paused the region, and both have `FeatureLevel.v0_11`.
-    ///
-    /// - Parameter level: The remote region's feature level.
-    init(to region: String, at level: FeatureLevel, in mode: LinkMode, of localCluster: LocalClusterContext) throws {
+    /// Sends nothing unless this cluster has paused the region.
+    init(to region: String, in mode: LinkMode, of localCluster: LocalClusterContext) {
         self.localCluster = localCluster
         self.region = region
-        guard mode.isPaused, min(level, try localCluster.store.level()) >= .v0_11 else { return }
+        guard mode.isPaused else { return }
         for channelType in localCluster.channelTypes where channelType.access != .session {
             channels.append(channelType.init(to: region, of: localCluster))
         }

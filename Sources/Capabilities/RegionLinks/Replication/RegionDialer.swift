@@ -25,7 +25,7 @@ package struct RegionDialer: Sendable {
 
     /// Tries the region's nodes in random order, and returns the first link to the cluster that serves the region.
     ///
-    /// - Throws: The failure of the last node tried.
+    /// - Throws: ``RegionLinkFailure/levelTooLow`` if any node gives it; otherwise the failure of the last node tried.
     package func connect() async throws -> (link: any RegionConnection, greeting: GreetingResponse) {
         let peer = try await connectPreferringIncumbent()
         guard peer.remote.verdict == .accepted else { throw RegionLinkFailure.notSuccessor }
@@ -55,7 +55,7 @@ package struct RegionDialer: Sendable {
                 guard peer.remote.verdict == nil else { throw RegionLinkFailure.notSuccessor }
                 result = .success(peer)
             } catch let failure as RegionLinkFailure {
-                result = result.mapError { _ in failure }
+                result = result.mapError { $0 == .levelTooLow ? $0 : failure }
             }
         }
         return try result.get()
@@ -66,13 +66,11 @@ package struct RegionDialer: Sendable {
         let greeting = try await link.greet(with: localCluster.greetingRequest(to: currentRecord()))
         let remote = try await SuccessionArbiter(
             localCluster: localCluster, group: group, region: region.name, certificate: link.certificate,
-            introduction: greeting.introduction, reportedMembers: greeting.members
+            introduction: greeting.introduction
         ).judge()
         try localCluster.predecessorTracker.recordGreeting(
             greeting.introduction, from: region.name, in: localCluster.store)
-        if let introduction = greeting.introduction,
-            remote.verdict != .accepted || introduction.timeline.role != .original
-        {
+        if remote.verdict != .accepted || greeting.introduction.timeline.role != .original {
             _ = try await link.greet(with: localCluster.greetingRequest(to: currentRecord(), judging: remote))
         }
         return GreetedLink(link: link, greeting: greeting, remote: remote)
@@ -138,7 +136,10 @@ extension [NodeAddress] {
 extension RegionConnection {
     func greet(with request: GreetingRequest) async throws(RegionLinkFailure) -> GreetingResponse {
         let answer = try await send(RegionFrame(kind: .greet, body: request.body), within: .seconds(10))
-        do throws(DecodingFailure) { return try GreetingResponse(decoding: answer.body) } catch { throw .malformed }
+        let decoded: GreetingResponse?
+        do throws(DecodingFailure) { decoded = try GreetingResponse.decode(answer.body) } catch { throw .malformed }
+        guard let greeting = decoded else { throw .levelTooLow }
+        return greeting
     }
 
     /// Sends a request, decodes the response with `read`, and wipes the response.

@@ -13,11 +13,10 @@ package struct RegionReplicator: LeaderTask {
     private static let regionsPollInterval = Duration.seconds(1)
     private static let otherClustersGreetingInterval = Duration.seconds(5)
 
-    /// What a session relies on. The session ends when the mode or either feature level changes.
+    /// What a session relies on. The session ends when the mode changes.
     private struct Session {
         let dialer: RegionDialer
         let mode: LinkMode
-        let localLevel: FeatureLevel
 
         var region: Region { dialer.region }
     }
@@ -66,14 +65,10 @@ package struct RegionReplicator: LeaderTask {
 
     private var localCABundle: String? { try? localCluster.store.clusterRecord()?.trustedPEM }
 
-    /// The regions that this cluster dials. The others dial this cluster and fetch. From `FeatureLevel.v0_11` on, a
-    /// paused region is dialled too, for comparisons and for its verdict on this cluster.
+    /// The regions that this cluster dials. The others dial this cluster and fetch. A paused region is dialled too, for
+    /// comparisons and for its verdict on this cluster.
     private func dialableRegions() throws -> [Region] {
-        let dialsPaused = try localCluster.store.level() >= .v0_11
-        return try localCluster.store.replicas.regions().filter {
-            try dialsPaused || localCluster.store.replicas.deliveryPermission(to: $0.region.name).isAllowed
-        }.map(\.region)
-            .filter { !$0.endpoints.isEmpty }
+        try localCluster.store.replicas.regions().map(\.region).filter { !$0.endpoints.isEmpty }
     }
 
     private func greetOtherClusters(of region: Region) async {
@@ -112,13 +107,11 @@ package struct RegionReplicator: LeaderTask {
         guard let record = try localCluster.store.replicas.region(region.name) else { return }
         let session = Session(
             dialer: RegionDialer(localCluster: localCluster, region: region, group: group),
-            mode: try localCluster.linkMode(for: record), localLevel: try localCluster.store.level())
+            mode: try localCluster.linkMode(for: record))
         let peer = try await session.dialer.connectPreferringIncumbent()
-        let mustFetch =
-            !peer.greeting.dialsCaller && session.mode.claimsRegion
-            && (!session.mode.isPaused || peer.remote.timeline != nil)
+        let mustFetch = !peer.greeting.dialsCaller && session.mode.claimsRegion
         guard peer.remote.verdict == .accepted else {
-            guard mustFetch, peer.remote.timeline != nil else { throw RegionLinkFailure.notSuccessor }
+            guard mustFetch else { throw RegionLinkFailure.notSuccessor }
             progress.recordFailure(RegionSessionFailure(RegionLinkFailure.notSuccessor))
             return try await fetch(from: peer, in: session)
         }
@@ -174,17 +167,14 @@ package struct RegionReplicator: LeaderTask {
         return record
     }
 
-    /// Returns no claim while the region is paused, or if the two keep no checkpoints.
+    /// Returns no claim while the region is paused.
     private func makeOutbox(for peer: GreetedLink, in session: Session) async throws
         -> (any DeliverySource, SessionClaim?)
     {
-        let (region, level) = (session.region.name, peer.greeting.level)
-        if session.mode.isPaused {
-            return (try ReadOnlyOutbox(to: region, at: level, in: session.mode, of: localCluster), nil)
-        }
+        let region = session.region.name
+        if session.mode.isPaused { return (ReadOnlyOutbox(to: region, in: session.mode, of: localCluster), nil) }
         let start = try await peer.link.send(.beginSession, expecting: .sessionBegun) { try SessionStart(decoding: $0) }
-        let outbox = try await Outbox(start, to: region, at: level, of: localCluster)
-        guard min(level, session.localLevel) >= .v0_11 else { return (outbox, nil) }
+        let outbox = try await Outbox(start, to: region, of: localCluster)
         return (
             outbox, SessionClaim(localCluster: localCluster, region: region, link: peer.link, session: start.number)
         )
@@ -217,9 +207,7 @@ package struct RegionReplicator: LeaderTask {
             guard !peer.link.isOpen || localCluster.runtime.now - greetedAt > greetingInterval else { continue }
             let latest = try await session.dialer.exchangeGreetings(over: peer.link)
             try await applyGreeting(of: latest, from: session.region)
-            guard latest.remote == peer.remote, latest.greeting.level == peer.greeting.level,
-                try localCluster.store.level() == session.localLevel
-            else { return }
+            guard latest.remote == peer.remote else { return }
             greetedAt = localCluster.runtime.now
         }
     }
@@ -240,7 +228,7 @@ package struct RegionReplicator: LeaderTask {
             }
             answer = ByteBuffer()
             if let delivery {
-                answer = try await localCluster.answer(delivery, from: peer.remote, of: record, at: peer.greeting.level)
+                answer = try await localCluster.answer(delivery, from: peer.remote, of: record)
             } else if isCopy {
                 // Leaves an idle copy, since its original may be back at another address.
                 return

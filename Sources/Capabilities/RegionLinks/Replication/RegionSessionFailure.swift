@@ -4,8 +4,11 @@ internal import Requests
 /// Why replication with a region must restart. The description completes a sentence that starts with the region's name.
 package struct RegionSessionFailure: Error, CustomStringConvertible {
     package let description: String
+    /// Whether the region answers, but must be upgraded.
+    package let isLevelTooLow: Bool
 
     package init(_ error: any Error) {
+        isLevelTooLow = error as? RegionLinkFailure == .levelTooLow
         description =
             switch error {
             case let fault as RegionSessionFailure: fault.description

@@ -3,8 +3,7 @@ internal import Encodings
 internal import Replicas
 internal import State
 
-/// The part of a greeting, in either direction, that says which of a region's clusters sends it. Since
-/// `FeatureLevel.v0_11`.
+/// The part of a greeting, in either direction, that says which of a region's clusters sends it.
 struct ClusterIntroduction: Equatable {
     struct Judgement: Equatable {
         var verdict: SuccessionVerdict
@@ -25,27 +24,24 @@ struct ClusterIntroduction: Equatable {
 }
 
 extension ByteWriter {
-    /// - Parameter level: The sender's feature level.
-    mutating func write(introduction: ClusterIntroduction?, at level: FeatureLevel) {
-        guard level >= .v0_11 else { return }
-        write(optional: introduction) { writer, introduction in
-            writer.write(introduction.timeline)
-            writer.write(introduction.claimsRegion)
-            writer.write(raw: introduction.members.encoded)
-            writer.write(endpoints: introduction.endpoints)
-            writer.write(introduction.isProbe)
-            writer.write(optional: introduction.judgement) {
-                $0.write($1.verdict.rawValue)
-                $0.write($1.timeline)
-            }
+    /// Starts with a presence flag, which is always set.
+    mutating func write(introduction: ClusterIntroduction) {
+        write(true)
+        write(introduction.timeline)
+        write(introduction.claimsRegion)
+        write(raw: introduction.members.encoded)
+        write(endpoints: introduction.endpoints)
+        write(introduction.isProbe)
+        write(optional: introduction.judgement) {
+            $0.write($1.verdict.rawValue)
+            $0.write($1.timeline)
         }
     }
 }
 
 extension ByteReader {
-    /// - Parameter level: The sender's feature level.
-    mutating func introduction(at level: FeatureLevel) throws(DecodingFailure) -> ClusterIntroduction? {
-        guard level >= .v0_11, try flag() else { return nil }
+    mutating func introduction() throws(DecodingFailure) -> ClusterIntroduction {
+        guard try flag() else { throw .unknownValue }
         return ClusterIntroduction(
             timeline: try clusterTimeline(), claimsRegion: try flag(), members: try read(),
             endpoints: try endpoints(), isProbe: try flag(),

@@ -24,8 +24,6 @@ package struct IncumbentProbe: Sendable {
 
     /// - Parameter countsAnyNode: Whether any dialled node that proves its membership counts, even without a quorum.
     package func isAnswered(countingAnyNode countsAnyNode: Bool = false) async throws -> Bool {
-        // The log has no challenges below that level.
-        guard try !record.region.endpoints.isEmpty || store.level() >= .v0_11 else { return false }
         let incumbentID = try store.replicas.timeline(ofRegion: record.region.name)?.id
         return try await isAnswered(by: incumbentID, otherThan: nil, countingAnyNode: countsAnyNode)
     }
@@ -36,10 +34,7 @@ package struct IncumbentProbe: Sendable {
     ) async throws -> Bool {
         guard !record.region.endpoints.isEmpty else { return try await isChallengeAnswered() }
         let credential = try await localCluster.credential()
-        var probe = try localCluster.introduction(to: record)
-        probe?.claimsRegion = false
-        probe?.isProbe = true
-        let request = GreetingRequest(members: RegionMembership(), level: try store.level(), introduction: probe)
+        let request = try makeRequest()
         let runtime = localCluster.runtime
         // A probe returns whether it has found the incumbent, and the timer returns nil.
         let isFound = await withTaskGroup(of: Bool?.self) { tasks in
@@ -50,8 +45,11 @@ package struct IncumbentProbe: Sendable {
                     guard let link = try? await runtime.connect(to: endpoint, of: record, as: credential, on: group)
                     else { return false }
                     if countsAnyNode { return true }
-                    guard let response = try? await link.greet(with: request) else { return false }
-                    guard let other = response.introduction else { return incumbentID == nil }
+                    let other: ClusterIntroduction
+                    do throws(RegionLinkFailure) { other = try await link.greet(with: request).introduction } catch {
+                        // A cluster whose greeting is refused may be the incumbent.
+                        return error == .levelTooLow
+                    }
                     let id = other.timeline.id
                     return other.claimsRegion && id != senderID && (incumbentID == nil || id == incumbentID)
                 }
@@ -69,6 +67,29 @@ package struct IncumbentProbe: Sendable {
         // Cancelled probes fail, which must not count as silence.
         try Task.checkCancellation()
         return isFound
+    }
+
+    /// Whether the first node that answers is below `FeatureLevel.oldestServed`.
+    package func findsLevelTooLow() async throws -> Bool {
+        let (credential, request) = (try await localCluster.credential(), try makeRequest())
+        for endpoint in record.region.endpoints {
+            do throws(RegionLinkFailure) {
+                let link = try await localCluster.runtime.connect(to: endpoint, of: record, as: credential, on: group)
+                _ = try await link.greet(with: request)
+                return false
+            } catch {
+                if error == .levelTooLow { return true }
+            }
+        }
+        return false
+    }
+
+    /// Returns a greeting that claims nothing, so that the region stores nothing from it.
+    private func makeRequest() throws -> GreetingRequest {
+        var probe = try localCluster.introduction(to: record)
+        probe.claimsRegion = false
+        probe.isProbe = true
+        return GreetingRequest(members: RegionMembership(), level: try store.level(), introduction: probe)
     }
 
     /// Waits for a request from an incumbent that cannot be dialled. Its link may end at any node, so the challenge

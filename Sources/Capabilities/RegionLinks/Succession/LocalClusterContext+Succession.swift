@@ -17,7 +17,7 @@ extension LocalClusterContext {
     // MARK: Operator commands
 
     /// Makes a copy or a superseded cluster the successor, and asks each paired region to accept it. Ends no pause, and
-    /// is safe to repeat. Does nothing below `FeatureLevel.v0_11`.
+    /// is safe to repeat.
     ///
     /// - Parameter overrulesRecovery: Whether the operator has confirmed a plan that undoes a `cluster recover`.
     /// - Returns: The regions that have given no verdict. Each may still refuse later.
@@ -28,7 +28,6 @@ extension LocalClusterContext {
     {
         try await handle.catchUp()
         try await overruleRecovery(isConfirmed: overrulesRecovery)
-        guard try store.level() >= .v0_11 else { return [] }
         let before = try store.timeline()
         if before.role == .superseded, let name = before.rejectedBy,
             let region = try store.replicas.region(name)?.region
@@ -85,11 +84,8 @@ extension LocalClusterContext {
             // Error ignored: the caller reports each region that has given no verdict.
             _ = try? await RegionDialer(localCluster: self, region: region, group: group).connect()
         }
-        func willDial(_ region: Region) throws -> Bool {
-            try region.endpoints.isEmpty && store.replicas.level(ofRegion: region.name) ?? .newest >= .v0_11
-        }
         while !Task.isCancelled, runtime.now < deadline, try store.timeline().isActive,
-            try regionsWithoutVerdict().contains(where: willDial)
+            try regionsWithoutVerdict().contains(where: \.endpoints.isEmpty)
         {
             try? await runtime.sleep(for: Outbox.pollInterval)
         }
@@ -104,7 +100,7 @@ extension LocalClusterContext {
         guard let region = try store.replicas.region(name)?.region else { return nil }
         let dialer = RegionDialer(localCluster: self, region: region, group: group)
         // Error ignored: the caller reports that the region could not be asked.
-        return try? await dialer.connect().greeting.introduction?.timeline
+        return try? await dialer.connect().greeting.introduction.timeline
     }
 
     // MARK: Links
@@ -121,9 +117,7 @@ extension LocalClusterContext {
     }
 
     /// - Parameter remote: The receiver, if this cluster has judged it.
-    /// - Returns: Nil below `FeatureLevel.v0_11`.
-    func introduction(to record: RegionRecord, judging remote: RemoteCluster? = nil) throws -> ClusterIntroduction? {
-        guard try store.level() >= .v0_11 else { return nil }
+    func introduction(to record: RegionRecord, judging remote: RemoteCluster? = nil) throws -> ClusterIntroduction {
         let timeline = try store.timeline()
         var introduction = ClusterIntroduction(
             timeline: timeline, claimsRegion: timeline.claimsRegion(towards: record), members: try membership(),
@@ -157,17 +151,13 @@ extension LocalClusterContext {
     }
 
     /// Handles a delivery, as far as its sender is entitled.
-    ///
-    /// - Parameter level: The sender's feature level.
-    func answer(_ delivery: Delivery, from remote: RemoteCluster, of record: RegionRecord, at level: FeatureLevel)
-        async throws -> ByteBuffer
-    {
+    func answer(_ delivery: Delivery, from remote: RemoteCluster, of record: RegionRecord) async throws -> ByteBuffer {
         let access = channelTypes.first { $0.kind == delivery.kind }?.access ?? .session
         let isReadOnly = delivery.session == ReadOnlyOutbox.session
         guard !isReadOnly || access != .session else { throw RegionRefusal.sessionEnded }
         let isCopyComparing =
             try isReadOnly && access == .fromCopy && remote.verdict == nil && claimsRegion(towards: record)
         if !isCopyComparing { try checkMayReceive(from: remote, of: record) }
-        return try await receive(delivery, from: record.region.name, at: level)
+        return try await receive(delivery, from: record.region.name)
     }
 }

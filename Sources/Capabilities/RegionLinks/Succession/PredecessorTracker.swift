@@ -12,8 +12,9 @@ package final class PredecessorTracker: Sendable {
     package init() {}
 
     /// Ignores a copy, which no client of the region uses.
-    func recordGreeting(_ introduction: ClusterIntroduction?, from region: String, in store: StateStore) throws {
-        guard let sender = introduction?.timeline, sender.role != .copy else { return }
+    func recordGreeting(_ introduction: ClusterIntroduction, from region: String, in store: StateStore) throws {
+        let sender = introduction.timeline
+        guard sender.role != .copy else { return }
         let succession = try store.replicas.succession(ofRegion: region)
         // A predecessor that has noticed a revert is on a new timeline.
         let parent = sender.role == .superseded && sender.id != succession.timeline?.id ? sender.parent : nil

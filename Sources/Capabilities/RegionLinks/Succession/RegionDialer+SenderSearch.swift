@@ -20,9 +20,7 @@ extension RegionDialer {
         }
         let record = try currentRecord()
         let firstNode = record.node(of: peer.link.certificate)
-        let otherNodes = (peer.greeting.introduction?.members ?? record.members).activeNodeIDs.filter {
-            $0 != firstNode
-        }
+        let otherNodes = peer.greeting.introduction.members.activeNodeIDs.filter { $0 != firstNode }
         guard !otherNodes.isEmpty else { return false }
         let credential = try await localCluster.credential()
         let request = try localCluster.greetingRequest(to: record)

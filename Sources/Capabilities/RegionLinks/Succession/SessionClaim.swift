@@ -26,8 +26,6 @@ struct SessionClaim: Sendable {
     static let confirmationInterval = Duration.seconds(1)
     /// Covers a confirmation, a new link and a checkpoint between distant regions.
     static let takeBackTimeout = Duration.seconds(4)
-    /// Keeps a clone that cannot record its revert from ending the original's session every few seconds.
-    private static let retryDelayBeforeUpgrade = Duration.seconds(120)
 
     let localCluster: LocalClusterContext
     let region: String
@@ -68,9 +66,6 @@ struct SessionClaim: Sendable {
             try await localCluster.handle.catchUp()
             if try comparisons.isAhead(latest, of: region) {
                 try await localCluster.heed(.rival, of: region, wasDisplaced: !hasJustStarted)
-                if try localCluster.store.level() < .v0_12 {
-                    try await localCluster.runtime.sleep(for: Self.retryDelayBeforeUpgrade)
-                }
             }
             throw RegionRefusal.sessionEnded
         }

@@ -8,7 +8,7 @@ internal import State
 
 /// The cluster at the other end of a link, as of its last greeting.
 struct RemoteCluster: Equatable, Sendable {
-    /// Nil below `FeatureLevel.v0_11`.
+    /// Nil until a greeting is judged.
     var timeline: TimelineID?
     /// Nil for a copy, which claims nothing.
     var verdict: SuccessionVerdict?
@@ -24,18 +24,16 @@ struct SuccessionArbiter: Sendable {
     let region: String
     /// The sender's certificate, which the region's CA has issued.
     let certificate: Certificate
-    let introduction: ClusterIntroduction?
-    /// The greeting's own membership, which is empty if the sender has paused this region.
-    let reportedMembers: RegionMembership
+    let introduction: ClusterIntroduction
 
     private var store: StateStore { localCluster.store }
-    private var senderID: TimelineID? { introduction?.timeline.id }
-    private var members: RegionMembership { introduction?.members ?? reportedMembers }
+    private var senderID: TimelineID { introduction.timeline.id }
+    private var members: RegionMembership { introduction.members }
 
     /// Judges the sender's claim. If that is accepted, also applies the sender's verdict on this cluster.
     func judge() async throws -> RemoteCluster {
         let verdict = try await verdict()
-        if verdict == .accepted, let judgement = introduction?.judgement, try store.level() >= .v0_11,
+        if verdict == .accepted, let judgement = introduction.judgement,
             try judgement.verdict != .accepted || !store.replicas.isSuccessionAccepted(by: region)
         {
             try await propose(.recordVerdict(region: region, judgement.verdict, on: judgement.timeline))
@@ -50,7 +48,7 @@ struct SuccessionArbiter: Sendable {
     /// Whether the sender may be a predecessor that has noticed its revert, and so claims nothing. A restored copy
     /// ignores the verdict.
     private func isForkOfPredecessor() throws -> Bool {
-        guard let introduction, !introduction.claimsRegion, introduction.timeline.role == .copy,
+        guard !introduction.claimsRegion, introduction.timeline.role == .copy,
             let parent = introduction.timeline.parent?.timeline, let record = try store.replicas.region(region),
             record.localHistoryID != 0, let node = record.node(of: certificate)
         else { return false }
@@ -62,7 +60,7 @@ struct SuccessionArbiter: Sendable {
     /// Only a claim gets a verdict. Nor may a restored record fence a cluster that could have returned since the backup:
     /// the record counts once the incumbent has begun a session, which sets the history ID.
     private func mustWithhold(_ verdict: SuccessionVerdict) throws -> Bool {
-        guard let introduction, introduction.claimsRegion else { return true }
+        guard introduction.claimsRegion else { return true }
         guard verdict == .superseded, introduction.timeline.role == .successor,
             try store.replicas.region(region)?.localHistoryID == 0
         else { return false }
@@ -85,16 +83,19 @@ struct SuccessionArbiter: Sendable {
                 node: record.isCurrentNode(certificate)
                     ? .current : mayBeOfAnotherCluster(record, succession) ? .ofAnotherCluster : .removed,
                 sender: sender(record, succession),
-                // Levels never fall, so a sender without a timeline is not an incumbent that had one.
-                claimsRegion: introduction?.claimsRegion ?? (incumbentID == nil || !members.activeNodeIDs.isEmpty),
-                isApproved: succession.isApproved(senderID ?? .founding, at: localCluster.clock()),
-                canJudge: try store.level() >= .v0_11 && localCluster.claimsRegion(towards: record),
+                claimsRegion: introduction.claimsRegion,
+                isApproved: succession.isApproved(senderID, at: localCluster.clock()),
+                canJudge: try localCluster.claimsRegion(towards: record),
                 isCaughtUp: isCaughtUp, doesIncumbentAnswer: search?.isFound)
             if facts.isNodeTrusted, facts.sender == .incumbent { try await updateSteppedDown(succession) }
             switch facts.nextStep {
             case .closeLink: throw RegionLinkFailure.wrongCluster
             case .answer(let verdict):
-                if verdict == .refused, facts.isNodeTrusted { logRefusal(of: facts.sender) }
+                if verdict == .refused, facts.isNodeTrusted {
+                    localCluster.logger.warning(
+                        "refused a successor of a region that still answers",
+                        metadata: ["region": "\(region)", "timeline": "\(senderID)"])
+                }
                 return verdict
             case .catchUp:
                 try await localCluster.handle.catchUp()
@@ -103,12 +104,12 @@ struct SuccessionArbiter: Sendable {
                 let probe = IncumbentProbe(localCluster: localCluster, record: record, group: group)
                 search = (incumbentID, try await probe.isAnswered(by: incumbentID, otherThan: senderID))
             case .recordTimeline:
-                if let introduction { try await propose(.recordTimeline(region: region, introduction.timeline)) }
+                try await propose(.recordTimeline(region: region, introduction.timeline))
                 return try acceptance()
             case .acceptSuccessor:
                 try await propose(
                     .acceptSuccessor(
-                        region: region, introduction?.timeline, replacing: incumbentID, members: members,
+                        region: region, introduction.timeline, replacing: incumbentID, members: members,
                         endpoints: successorEndpoints(record)))
                 return try acceptance()
             }
@@ -117,17 +118,13 @@ struct SuccessionArbiter: Sendable {
 
     private func sender(_ record: RegionRecord, _ succession: RegionSuccession) -> SuccessionFacts.Sender {
         if senderID == succession.timeline?.id { return .incumbent }
-        // A restore would have removed nodes.
-        guard let senderID else {
-            return members.lastRemovalAt <= record.members.lastRemovalAt ? .beforeUpgrade : .candidate
-        }
         if succession.timeline == nil, record.isCurrentNode(certificate), isKnownCluster(record) { return .firstReport }
         return succession.supersedes(senderID) ? .predecessor : .candidate
     }
 
     /// Stores whether a third region has made the incumbent a copy again.
     private func updateSteppedDown(_ succession: RegionSuccession) async throws {
-        guard let timeline = introduction?.timeline else { return }
+        let timeline = introduction.timeline
         let hasSteppedDown = timeline.role == .copy && timeline.rejectedBy != nil
         guard hasSteppedDown != succession.hasSteppedDown else { return }
         try await propose(.setSteppedDown(region: region, hasSteppedDown))
@@ -136,7 +133,7 @@ struct SuccessionArbiter: Sendable {
     /// Whether a sender that is no member of the incumbent is a predecessor's node, or may be of a copy that is older
     /// than the incumbent's last removal of a node. Otherwise it is a removed node.
     private func mayBeOfAnotherCluster(_ record: RegionRecord, _ succession: RegionSuccession) -> Bool {
-        guard let senderID, let node = record.node(of: certificate) else { return false }
+        guard let node = record.node(of: certificate) else { return false }
         guard let nodes = succession.predecessors.last(where: { $0.timeline == senderID })?.members.activeNodeIDs else {
             return succession.timeline.map { $0.id != senderID } ?? false
         }
@@ -147,14 +144,14 @@ struct SuccessionArbiter: Sendable {
     /// Whether the sender is the cluster that was paired, or that greeted before it had a timeline. A restore or a
     /// recovery in between would have removed nodes.
     private func isKnownCluster(_ record: RegionRecord) -> Bool {
-        introduction?.timeline.role == .original || record.members.activeNodeIDs.isEmpty
+        introduction.timeline.role == .original || record.members.activeNodeIDs.isEmpty
             || record.members.lastRemovalAt == members.lastRemovalAt
     }
 
     /// Keeps the old addresses too, until a greeting over a new one replaces them.
     private func successorEndpoints(_ record: RegionRecord) -> [NodeAddress] {
         guard !record.region.endpoints.isEmpty else { return [] }
-        let reported = (introduction?.endpoints ?? []).merged(with: record.configuredEndpoints.remote)
+        let reported = introduction.endpoints.merged(with: record.configuredEndpoints.remote)
         return record.region.endpoints.merged(with: reported)
     }
 
@@ -162,14 +159,6 @@ struct SuccessionArbiter: Sendable {
     private func acceptance() throws -> SuccessionVerdict {
         guard try store.replicas.timeline(ofRegion: region)?.id == senderID else { throw RegionRefusal.unavailable }
         return .accepted
-    }
-
-    private func logRefusal(of sender: SuccessionFacts.Sender) {
-        localCluster.logger.warning(
-            sender == .beforeUpgrade
-                ? "refused a region whose state is from before its upgrade; finish the upgrade there"
-                : "refused a successor of a region that still answers",
-            metadata: ["region": "\(region)", "timeline": "\(senderID ?? .founding)"])
     }
 
     private func propose(_ command: SuccessionCommand) async throws {

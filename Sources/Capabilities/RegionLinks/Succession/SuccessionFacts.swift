@@ -18,8 +18,6 @@ struct SuccessionFacts: Equatable, Sendable {
         case firstReport
         /// A cluster that the incumbent has replaced.
         case predecessor
-        /// The incumbent's own disks from before it had a timeline. No ``RollbackGuard`` holds such a sender.
-        case beforeUpgrade
         case candidate
     }
 
@@ -38,7 +36,7 @@ struct SuccessionFacts: Equatable, Sendable {
     var claimsRegion: Bool
     /// See `RegionSuccession.isApproved(_:at:)`.
     var isApproved: Bool
-    /// False below `FeatureLevel.v0_11`, and in a copy, whose record is as old as its backup.
+    /// False in a copy, whose record is as old as its backup.
     var canJudge: Bool
     var isCaughtUp: Bool
     /// Nil until it has been looked for.
@@ -58,7 +56,6 @@ struct SuccessionFacts: Equatable, Sendable {
         case _ where isApproved: .acceptSuccessor
         case .firstReport: .recordTimeline
         case .predecessor: .answer(.superseded)
-        case .beforeUpgrade: .answer(.refused)
         case .candidate: doesIncumbentAnswer.map { $0 ? .answer(.refused) : .acceptSuccessor } ?? .lookForIncumbent
         }
     }

@@ -16,8 +16,6 @@ enum AccountsRequest: PlaintextMessage, Sendable {
     /// Sends changed rows and root keys. The response is a flag: whether the account follows the home region.
     case storePart(AccountID, PlaintextAccountPart)
 
-    // MARK: Since `FeatureLevel.v0_11`
-
     /// From any region. The response is a flag: whether the receiver shares accounts with the sender.
     case mergeRevocations([KeyRevocation])
     /// Lists the home's active root keys, after it has sent every account once. The response is empty.

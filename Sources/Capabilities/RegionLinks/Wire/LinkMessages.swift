@@ -25,48 +25,38 @@ package struct GreetingResponse: Equatable, Sendable {
     var members: RegionMembership
     package var level: FeatureLevel
     var caUpdate: CAUpdate?
-    var introduction: ClusterIntroduction?
-    /// Tells a ``SessionClaim`` whether it must wait. Since `FeatureLevel.v0_12`.
-    var senderStatus: SenderStatus
+    var introduction: ClusterIntroduction
+    /// Tells a ``SessionClaim`` whether it must wait.
+    var senderStatus = SenderStatus.mayBeLinked
+}
 
-    init(
-        dialsCaller: Bool, endpoints: [NodeAddress], members: RegionMembership, level: FeatureLevel = .v0_5,
-        caUpdate: CAUpdate? = nil, introduction: ClusterIntroduction? = nil, senderStatus: SenderStatus = .mayBeLinked
-    ) {
-        self.dialsCaller = dialsCaller
-        self.endpoints = endpoints
-        self.members = members
-        self.level = level
-        self.caUpdate = caUpdate
-        self.introduction = introduction
-        self.senderStatus = senderStatus
-    }
-
+extension GreetingResponse {
     var body: ByteBuffer {
         var body = ByteBuffer()
         body.write(dialsCaller)
         body.write(endpoints: endpoints)
         body.write(raw: members.encoded)
-        body.write(regionLevel: level)
-        body.write(caUpdate, at: level)
-        body.write(introduction: introduction, at: level)
-        if level >= .v0_12 { body.write(senderStatus.rawValue) }
+        body.write(level.rawValue)
+        body.write(caUpdate: caUpdate)
+        body.write(introduction: introduction)
+        body.write(senderStatus.rawValue)
         return body
     }
 
     /// Ignores trailing bytes, since a later release may add fields.
-    init(decoding body: ByteBuffer) throws(DecodingFailure) {
-        self = try ByteReader.decode(body.readableBytesSpan) { reader throws(DecodingFailure) in
+    ///
+    /// - Returns: Nil if the sender is below `FeatureLevel.oldestServed`.
+    static func decode(_ body: ByteBuffer) throws(DecodingFailure) -> GreetingResponse? {
+        try ByteReader.decode(body.readableBytesSpan) { reader throws(DecodingFailure) -> GreetingResponse? in
             defer { reader.skipRest() }
             let dialsCaller = try reader.flag()
             let endpoints = try reader.endpoints()
             let members = try RegionMembership(from: &reader)
-            let level = reader.regionLevel()
-            let update = try reader.caUpdate(at: level)
+            guard let level = reader.servedLevel() else { return nil }
             return GreetingResponse(
-                dialsCaller: dialsCaller, endpoints: endpoints, members: members, level: level, caUpdate: update,
-                introduction: try reader.introduction(at: level),
-                senderStatus: level >= .v0_12 ? try reader.enumCase() : .mayBeLinked)
+                dialsCaller: dialsCaller, endpoints: endpoints, members: members, level: level,
+                caUpdate: try reader.caUpdate(), introduction: try reader.introduction(),
+                senderStatus: try reader.enumCase())
         }
     }
 }
@@ -77,39 +67,37 @@ struct GreetingRequest: Equatable {
     /// The feature level of the caller's cluster. The caller is sent nothing that requires a higher level.
     var level: FeatureLevel
     var caUpdate: CAUpdate?
-    var introduction: ClusterIntroduction?
+    var introduction: ClusterIntroduction
 }
 
 extension GreetingRequest {
     var body: ByteBuffer {
         var body = ByteBuffer()
         body.write(raw: members.encoded)
-        body.write(regionLevel: level)
-        body.write(caUpdate, at: level)
-        body.write(introduction: introduction, at: level)
+        body.write(level.rawValue)
+        body.write(caUpdate: caUpdate)
+        body.write(introduction: introduction)
         return body
     }
 
-    init(decoding body: ByteBuffer) throws(DecodingFailure) {
-        self = try ByteReader.decode(body.readableBytesSpan) { reader throws(DecodingFailure) in
+    /// - Returns: Nil if the sender is below `FeatureLevel.oldestServed`.
+    static func decode(_ body: ByteBuffer) throws(DecodingFailure) -> GreetingRequest? {
+        try ByteReader.decode(body.readableBytesSpan) { reader throws(DecodingFailure) -> GreetingRequest? in
             defer { reader.skipRest() }
             let members = try RegionMembership(from: &reader)
-            let level = reader.regionLevel()
+            guard let level = reader.servedLevel() else { return nil }
             return GreetingRequest(
-                members: members, level: level, caUpdate: try reader.caUpdate(at: level),
-                introduction: try reader.introduction(at: level))
+                members: members, level: level, caUpdate: try reader.caUpdate(),
+                introduction: try reader.introduction())
         }
     }
 }
 
-extension ByteWriter {
-    /// A region on release 0.5 does not send its level.
-    fileprivate mutating func write(regionLevel level: FeatureLevel) { if level > .v0_5 { write(level.rawValue) } }
-}
-
 extension ByteReader {
-    fileprivate mutating func regionLevel() -> FeatureLevel {
-        max(.v0_5, FeatureLevel(rawValue: (try? number(UInt16.self)) ?? 0))
+    /// Returns nil for a level that is missing or too low, since the rest of such a greeting has another layout.
+    fileprivate mutating func servedLevel() -> FeatureLevel? {
+        let level = FeatureLevel(rawValue: (try? number(UInt16.self)) ?? 0)
+        return level >= .oldestServed ? level : nil
     }
 }
 
@@ -146,9 +134,9 @@ package struct Delivery {
         case secrets = 1
         /// An ``AccountsRequest``.
         case accounts = 2
-        /// Digests of copies. The response has one `DeliveryResult` per digest. Since `FeatureLevel.v0_6`.
+        /// Digests of copies. The response has one `DeliveryResult` per digest.
         case digests = 3
-        /// Asks which existing secrets have the names of forced replicas. Since `FeatureLevel.v0_9`.
+        /// Asks which existing secrets have the names of forced replicas.
         case nameConflicts = 4
         /// See ``StandbyRulesChannel``. This and all later kinds but `checkpoint` belong to a ``DeliveryChannel``.
         case standbyRules = 5
@@ -162,15 +150,15 @@ package struct Delivery {
         case standbyKeys = 11
         /// See ``SwitchOverChannel``.
         case switchOver = 9
-        /// See ``ComparisonChannel``. This and all later kinds need `FeatureLevel.v0_11`.
+        /// See ``ComparisonChannel``.
         case comparison = 52
         /// See ``ResumeChannel``.
         case resume = 54
         /// See ``RollbackGuard``.
         case checkpoint = 62
-        /// See ``TrailChannel``. Since `FeatureLevel.v0_13`.
+        /// See ``TrailChannel``.
         case trail = 63
-        /// See ``FailoverClientsChannel``. Since `FeatureLevel.v0_13`.
+        /// See ``FailoverClientsChannel``.
         case failoverClients = 64
     }
 

@@ -19,11 +19,11 @@ package enum RegionRefusal: UInt8, Error, Hashable, Sendable, CustomStringConver
     case sameRegion = 6
     /// The remote cluster is already paired with another cluster under this region's name.
     case regionTaken = 7
-    /// Some remote nodes run a release that does not support regions.
+    /// One of the two clusters is below the feature level that the other one needs.
     case levelTooLow = 8
     /// A newer session has started, from another node or from this one.
     case sessionEnded = 9
-    /// One of the two clusters is not accepted as its region. Sent only to a cluster at `FeatureLevel.v0_11`.
+    /// One of the two clusters is not accepted as its region.
     case notAccepted = 50
 
     package var description: String {
@@ -40,7 +40,7 @@ package enum RegionRefusal: UInt8, Error, Hashable, Sendable, CustomStringConver
         case .regionTaken:
             "it is paired with another cluster of this region; if it has taken over from that one, create a token here "
                 + "and run 'conclave region add' there, or else remove that one there first: conclave region remove"
-        case .levelTooLow: "some of its nodes run a release without regions; upgrade them first"
+        case .levelTooLow: "one of the two regions must finish its upgrade; replication waits until it is upgraded"
         case .sessionEnded: "another session has begun"
         case .notAccepted: "it has not accepted this cluster as the region; run 'conclave status' in both regions"
         }

@@ -4,8 +4,8 @@ internal import Operator
 
 /// A description of what a `conclave region` command would do, or has done.
 protocol RegionPlan: Codable {
-    /// The plan's ID. A node running release 0.8.0 returns none.
-    var plan: String? { get }
+    /// The plan's ID.
+    var plan: String { get }
     var text: String { get }
     /// False if there is nothing to confirm.
     var hasChanges: Bool { get }
@@ -25,23 +25,15 @@ struct PlanConfirmation: ParsableArguments {
         typing confirmationText: String, _ node: LocalNodeOptions, _ makeRequest: (Bool, String?) -> Request
     ) throws where Request.Answer: RegionPlan {
         var confirmedPlan = plan?.trimmed
-        if confirmedPlan != nil {
-            guard confirmation.hasConsentFlag else {
-                throw CommandFailure("--plan goes with --accept-data-loss")
-            }
-            // A node that returns no plan ID would ignore `--plan`, so check with a dry run first.
-            guard try node.send(makeRequest(false, nil)).plan != nil else {
-                throw CommandFailure("the node's release does not know --plan; upgrade it first")
-            }
+        guard confirmedPlan == nil || confirmation.hasConsentFlag else {
+            throw CommandFailure("--plan goes with --accept-data-loss")
         }
         try confirmation.runOrPreview(typing: confirmationText, node.format) { isConfirmed in
             let (body, json) = try node.sendKeepingJSON(makeRequest(isConfirmed, confirmedPlan))
             if node.format == .json { FileHandles.print(json) } else { FileHandles.print(body.text) }
             guard !isConfirmed else { return }
-            if let id = body.plan {
-                confirmedPlan = id
-                if node.format == .text { FileHandles.print("This is plan \(id).\n") }
-            }
+            confirmedPlan = body.plan
+            if node.format == .text { FileHandles.print("This is plan \(body.plan).\n") }
             if !body.hasChanges { throw ExitCode.success }
         }
     }

@@ -92,7 +92,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
                 let effect =
                     keepHomeKeys
                     ? "will work again if the home has them"
-                    : "will be deactivated in ALL regions, unless you pass --keep-home-keys or the home runs 0.10.0"
+                    : "will be deactivated in ALL regions, unless you pass --keep-home-keys"
                 FileHandles.printToStandardError("Warning: access keys that were revoked here \(effect): \(keys).")
             }
             try confirmation.runOrPreview(typing: account, node.format) { isConfirmed in

@@ -140,9 +140,8 @@ extension RegionCommands {
 
         func run() async throws {
             let consent = try confirmation.consent(to: .removeRegion(region: region.trimmed), on: node)
-            let removal = try node.sendIgnoringUnreadableAnswer(
-                RemoveRegionRequest(region: region.trimmed, endsStandIn: consent))
-            let count = removal?.droppedChanges ?? 0
+            let removal = try node.send(RemoveRegionRequest(region: region.trimmed, endsStandIn: consent))
+            let count = removal.droppedChanges
             let droppedWarning =
                 "\nPending changes that it will never get: \(count). Rights that these revoke still hold there."
             node.printSuccess(
@@ -150,7 +149,7 @@ extension RegionCommands {
                     + (count > 0 ? droppedWarning : "")
                     + "\nIf the regions had a standby rule, set each client's region to the one whose nodes it calls. "
                     + "Clients still trust the CA of \(region.trimmed). \(try node.caFileAdvice())")
-            if removal?.wereAccountsShared == true {
+            if removal.wereAccountsShared {
                 FileHandles.printToStandardError(
                     "Warning: region \(region.trimmed) keeps the shared access keys, root keys included, and they "
                         + "still work here. Replace them unless you trust its operators.")

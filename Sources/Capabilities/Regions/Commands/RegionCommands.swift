@@ -79,7 +79,7 @@ struct RegionCommands: AsyncParsableCommand {
                         + "'conclave operator resume' there within a day. The cluster that it replaces then refuses writes."
                 )
             }
-            let result = try node.sendIgnoringUnreadableAnswer(SetRegionPausedRequest(isPaused: false, region: region))
+            let result = try node.send(SetRegionPausedRequest(isPaused: false, region: region))
             if let failure = result?.failure { throw CommandFailure(failure) }
             let isHeld = result?.heldRegions?.isEmpty == false
             node.printSuccess("Region \(region) gets the queued changes\(isHeld ? " once it is compared" : "").")

@@ -136,19 +136,18 @@ extension RegionHandler {
         let revertFailure = failure(
             "this cluster has started from older disks or a lagging node; 'conclave status' shows what to do")
         let plan = acceptedPlan.flatMap { Digest(hex: $0.utf8.span.bytes) }
-        switch try await localCluster.compare(with: region, for: isDryRun ? .dryRun : .verification, acceptedPlan: plan)
-        {
-        case .compared(let all):
-            guard all.first?.effects.contains(.clusterRolledBack) != true else { throw revertFailure }
-            let differences = all.filter { !$0.effects.isEmpty }
-            return ComparisonReport(
-                region: region, differences: differences, plan: differences.digest.hex,
-                automaticRepairs: all.filter(\.effects.isEmpty))
-        case .unreachable
-        where try localCluster.store.revert() != nil || localCluster.store.comparisons.hasRollbackNotice(from: region):
-            throw revertFailure
-        case .unsupported: throw failure("both regions must have finished their upgrade to release 0.11.0")
-        case .unreachable: throw failure("region \(region) does not answer; 'conclave region list' shows why")
+        let purpose: ComparisonPurpose = isDryRun ? .dryRun : .verification
+        guard let all = try await localCluster.compare(with: region, for: purpose, acceptedPlan: plan) else {
+            if try localCluster.store.revert() != nil || localCluster.store.comparisons.hasRollbackNotice(from: region)
+            {
+                throw revertFailure
+            }
+            throw failure("region \(region) does not answer; 'conclave region list' shows why")
         }
+        guard all.first?.effects.contains(.clusterRolledBack) != true else { throw revertFailure }
+        let differences = all.filter { !$0.effects.isEmpty }
+        return ComparisonReport(
+            region: region, differences: differences, plan: differences.digest.hex,
+            automaticRepairs: all.filter(\.effects.isEmpty))
     }
 }

@@ -22,15 +22,14 @@ struct RegionList: Codable, Sendable {
         var problem: String?
         /// The number of changes that the region has not confirmed. `lagSeconds` is the age of the oldest.
         var pendingChanges: Int
-        /// How many of the pending changes are shared accounts. Nodes of release 0.8.0 omit this field.
+        /// How many of the pending changes are shared accounts. Nil if the caller may not see that.
         var pendingAccounts: Int?
         var lagSeconds: Double
         var endpoints: [String]
         /// This cluster's most recent takeover from the region.
         var promotion: Takeover?
-        /// Whether the region has taken over from this one, and this one has not rejoined yet. Nodes of release 0.8.0
-        /// omit this field.
-        var needsRejoin: Bool?
+        /// Whether the region has taken over from this one, and this one has not rejoined yet.
+        var needsRejoin: Bool
 
         struct Takeover: Codable, Sendable {
             /// The promotion's epoch, which rises with every takeover.
@@ -60,7 +59,7 @@ struct RegionList: Codable, Sendable {
         }
 
         var colour: ColouredText.Colour {
-            if needsRejoin == true { return .bad }
+            if needsRejoin { return .bad }
             return switch state {
             case .linked, .dials: .good
             case .paused: .warning
@@ -77,7 +76,7 @@ struct RegionList: Codable, Sendable {
         }
         let rows = regions.map { row in
             [
-                row.region, row.needsRejoin == true ? "rejoin" : row.state.rawValue, "\(row.pendingChanges)",
+                row.region, row.needsRejoin ? "rejoin" : row.state.rawValue, "\(row.pendingChanges)",
                 "\(Int(row.lagSeconds)) s",
                 row.endpoints.isEmpty ? "-" : row.endpoints.joined(separator: ", "),
             ]
@@ -89,7 +88,7 @@ struct RegionList: Codable, Sendable {
         let promotions = regions.compactMap { row in
             row.promotion.map { "Promotion \($0.number) took over from \(row.region) at \($0.at).\n" }
         }
-        let rejoins = regions.filter { $0.needsRejoin == true }.map { row in
+        let rejoins = regions.filter(\.needsRejoin).map { row in
             "Region \(row.region) has taken over, and this region serves old values. Run: \(ClusterPermissions.Hold.takenOver.command(region: row.region))\n"
         }
         let table = TextTable.coloured(["REGION", "STATE", "WAITING", "LAG", "ENDPOINTS"], rows) {

@@ -19,7 +19,7 @@ extension RegionPromotion {
     var comparisonLines: [String] {
         guard isCompared != false else {
             return [
-                "Warning: Region \(region) does not answer, or an upgrade is unfinished, so the regions were not "
+                "Warning: Region \(region) does not answer, so the regions were not "
                     + "compared. If it follows this region since a restore or a revert, the promotion may undo changes "
                     + "that only it has, including revocations."
             ]

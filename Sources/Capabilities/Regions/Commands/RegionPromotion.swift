@@ -12,14 +12,14 @@ struct RegionPromotion: RegionPlan, Sendable {
     var number: UInt32
     /// The number of replicas here that become primaries.
     var replicas: Int
-    /// The number of parameters that do. Nodes of release 0.9.0 omit this field and the next three.
-    var parameters: Int?
+    /// The number of parameters that do.
+    var parameters: Int
     /// The ARNs of the parameters that the promotion deletes, because they are past their expiration.
-    var expiredParameters: [String]?
+    var expiredParameters: [String]
     /// The ARNs of the replicas whose primaries no longer exist.
-    var orphans: [String]?
+    var orphans: [String]
     /// The lost region's standby rules, which this region reverses.
-    var adoptedRules: [Rule]?
+    var adoptedRules: [Rule]
     /// Whether this region becomes the home of the shared accounts.
     var movesHome: Bool
     /// The other regions that will replicate from this one.
@@ -27,27 +27,26 @@ struct RegionPromotion: RegionPlan, Sendable {
     /// The regions that also replicate from the lost region, but cannot switch to this one because they are not paired
     /// with it.
     var unpaired: [String]
-    /// Whether rotations become dormant instead of disabled. Nodes of release 0.9.0 omit this field.
-    var leavesRotationsDormant: Bool?
-    /// The number of secrets whose rotation is disabled in any case. Nodes before release 0.13.0 omit this field.
-    var secretsWithoutRule: Int?
-    /// Whether this region is a standby of the lost one. Nodes before release 0.12.0 omit this field.
+    /// Whether rotations become dormant instead of disabled.
+    var leavesRotationsDormant: Bool
+    /// The number of secrets whose rotation is disabled in any case.
+    var secretsWithoutRule: Int
+    /// True if this region is a standby of the lost one; otherwise nil.
     var isStandby: Bool?
     /// What the promotion would lose. This and the warnings exist only in a standby's plan, and are not part of its ID.
     var readiness: StandbyReport?
     var warnings: [String]?
     var isPromoted: Bool
-    var plan: String?
-    /// Whether the promotion ends an unfinished switch-over. Nodes of release 0.9.0 omit this field.
-    var endsSwitchOver: Bool?
+    var plan: String
+    /// Whether the promotion ends an unfinished switch-over.
+    var endsSwitchOver: Bool
     /// This region's last takeover from the lost region, if nothing is left to take over.
     var lastPromotion: RegionList.Row.Takeover?
     /// This region's name, if it is the standby of a region that still answers, and neither has paused the other.
     var switchOverTarget: String?
-    /// What is left to do, once promoted. Nodes before release 0.12.0 omit this field.
+    /// What is left to do, once promoted.
     var nextSteps: [String]?
-    /// Whether the other region has taken part in finding the ``differences``; nil unless it may follow this one. Nodes
-    /// before release 0.13.0 omit this field and the next four.
+    /// Whether the other region has taken part in finding the ``differences``; nil unless it may follow this one.
     var isCompared: Bool?
     /// True if the other region answers, follows this one, and has no primary in this plan; otherwise nil.
     var isFollowed: Bool?
@@ -58,9 +57,9 @@ struct RegionPromotion: RegionPlan, Sendable {
     /// The promotion to run in the other region instead, if that has changes that this one has lost.
     var alternativeCommand: String?
 
-    var isEmpty: Bool { replicas == 0 && parameters ?? 0 == 0 && !movesHome }
+    var isEmpty: Bool { replicas == 0 && parameters == 0 && !movesHome }
 
-    var hasChanges: Bool { !isEmpty || endsSwitchOver == true }
+    var hasChanges: Bool { !isEmpty || endsSwitchOver }
 
     struct Rule: Codable, Equatable {
         /// Nil for all accounts.
@@ -71,7 +70,7 @@ struct RegionPromotion: RegionPlan, Sendable {
     var text: String {
         let switchOverText =
             "The unfinished switch-over with region \(region) \(isPromoted ? "has ended" : "will end").\n"
-        return (endsSwitchOver == true ? switchOverText : "") + takeoverText
+        return (endsSwitchOver ? switchOverText : "") + takeoverText
     }
 
     private var takeoverText: String {
@@ -80,7 +79,7 @@ struct RegionPromotion: RegionPlan, Sendable {
             return "Promotion \(lastPromotion.number) already took over from region \(region) at \(lastPromotion.at). "
                 + "Nothing is left to take over.\n"
         }
-        let secrets = resourceCountText(secrets: replicas, parameters: parameters ?? 0)
+        let secrets = resourceCountText(secrets: replicas, parameters: parameters)
         var lines = [
             "Promotion \(number): this region \(isPromoted ? "has taken" : "will take") over \(secrets) from region \(region)."
         ]
@@ -94,11 +93,11 @@ struct RegionPromotion: RegionPlan, Sendable {
         lines += unpaired.map {
             "Region \($0) follows \(region) too, and will not follow this one: the two are not paired."
         }
-        lines += (expiredParameters ?? []).map {
+        lines += expiredParameters.map {
             "\($0) has expired, and is deleted once this region is its primary. If you need its value, read it first."
         }
-        lines += (orphans ?? []).map { "\($0) has no primary in \(region) any more, and is taken over too." }
-        if let adoptedRules, !adoptedRules.isEmpty {
+        lines += orphans.map { "\($0) has no primary in \(region) any more, and is taken over too." }
+        if !adoptedRules.isEmpty {
             lines += adoptedRules.map { rule in
                 let names = rule.prefix.isEmpty ? "all names" : "the prefix \(rule.prefix.debugDescription)"
                 let accounts = rule.account.map { "account \($0)" } ?? "all accounts"
@@ -140,9 +139,9 @@ struct RegionPromotion: RegionPlan, Sendable {
     }
 
     private var rotationLines: [String] {
-        guard leavesRotationsDormant == true else { return ["The promotion turns off the rotation of these secrets."] }
+        guard leavesRotationsDormant else { return ["The promotion turns off the rotation of these secrets."] }
         let dormant = "After the promotion, these secrets do not rotate until you run 'conclave rotation resume' here."
-        guard let secretsWithoutRule, secretsWithoutRule > 0 else { return [dormant] }
+        guard secretsWithoutRule > 0 else { return [dormant] }
         let secrets = resourceCountText(secrets: secretsWithoutRule, parameters: 0)
         return [dormant, "That command skips \(secrets) without a standby rule, whose rotation is turned off."]
     }

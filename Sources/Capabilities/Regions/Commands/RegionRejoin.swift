@@ -6,15 +6,15 @@ internal import Secrets
 internal import State
 
 /// The planned or completed rejoin of secrets that another region took over while this one was lost: the JSON form of a
-/// `RejoinPlan`. Nodes of release 0.8.0 omit the optional fields.
+/// `RejoinPlan`.
 struct RegionRejoin: RegionPlan, Sendable {
     struct Secret: Codable, Sendable {
         var account: String
         var name: String
         /// Versions that were never replicated to the new primary.
         var lostVersions: [String]
-        var removedVersions: [String]?
-        var keptVersionCount: Int?
+        var removedVersions: [String]
+        var keptVersionCount: Int
     }
 
     struct Parameter: Codable, Sendable {
@@ -26,36 +26,33 @@ struct RegionRejoin: RegionPlan, Sendable {
 
     var region: String
     var secrets: [Secret]
-    /// Nodes of release 0.9.0 omit this field too.
-    var parameters: [Parameter]?
+    var parameters: [Parameter]
     /// The accounts whose users, roles and policies are replaced.
     var accounts: [String]
-    var keepsHistory: Bool?
+    var keepsHistory: Bool
     var isDone: Bool
-    var plan: String?
+    var plan: String
     /// What the other region has deleted or replaced here, and is still recoverable. Not part of the plan's ID, since it
-    /// has already happened. Nodes of release 0.9.0 omit this field and the following ones.
-    var deleted: [ReplacedSecrets.Row]?
+    /// has already happened.
+    var deleted: [ReplacedSecrets.Row]
     /// Whether this region has paused the other, and so cannot ask it for its values.
     var isPaused: Bool?
-    var localRegion: String?
+    var localRegion: String
     /// This region's last takeover from the other one.
     var lastPromotion: RegionList.Row.Takeover?
     /// Whether this region follows the other since a takeover that is later than ``lastPromotion``.
-    var hasRejoined: Bool?
+    var hasRejoined = false
     /// Whether the other region has taken over the accounts, which needs a rejoin even if none of them differs.
-    var isHomeSuperseded: Bool?
+    var isHomeSuperseded: Bool
     /// This region's standby rules that the new primary has not announced. The rejoin keeps them, since it cannot tell
     /// a rule that was removed there from one that never arrived.
-    var unmatchedRules: [RegionPromotion.Rule]?
-    /// Nodes of release 0.10.0 omit this field and the following ones.
-    var differences: [Difference]?
+    var unmatchedRules: [RegionPromotion.Rule] = []
+    var differences: [Difference]
     /// Whether the other region has taken part in finding the ``differences``.
-    var isCompared: Bool?
-    var isCopy: Bool?
-    /// Whether this region's sign-in sessions and access requests end. Nodes of release 0.12.0 omit this field, and end
-    /// none.
-    var endsSessions: Bool?
+    var isCompared: Bool
+    var isCopy: Bool
+    /// Whether this region's sign-in sessions and access requests end.
+    var endsSessions: Bool
     /// True if the other region says that it has taken over, and its announcement has not arrived; otherwise nil.
     var isTakeoverPending: Bool?
     /// True if the other region could not be asked whether it has taken over; otherwise nil.
@@ -94,7 +91,7 @@ struct RegionRejoin: RegionPlan, Sendable {
         isHomeSuperseded = home?.region == region && home?.isTakenOver == true
         hasRejoined =
             try isEmpty && store.replicas.follows(region, sinceEpoch: max(record?.lastPromotion?.epoch ?? 0, 1))
-        if isEmpty, hasRejoined != true, isCopy != true, try store.standby.hasUndeliveredTakeover(by: region) {
+        if isEmpty, !hasRejoined, !isCopy, try store.standby.hasUndeliveredTakeover(by: region) {
             isTakeoverPending = true
         }
         let announcedRules = try store.standby.records(.incoming).first { $0.region == region }?.rules ?? []
@@ -104,12 +101,10 @@ struct RegionRejoin: RegionPlan, Sendable {
     }
 
     var isEmpty: Bool {
-        secrets.isEmpty && (parameters ?? []).isEmpty && accounts.isEmpty
-            && !(differences ?? []).contains(where: \.isLoss)
+        secrets.isEmpty && parameters.isEmpty && accounts.isEmpty && !differences.contains(where: \.isLoss)
     }
 
-    /// A node of an earlier release does not report ``isHomeSuperseded``, so its empty plan may still change something.
-    var hasChanges: Bool { !isEmpty || isHomeSuperseded != false }
+    var hasChanges: Bool { !isEmpty || isHomeSuperseded }
 
     var text: String {
         (isEmpty ? emptyPlanText : planText) + sessionsText + differencesText + deletedText + unmatchedRulesText
@@ -117,11 +112,7 @@ struct RegionRejoin: RegionPlan, Sendable {
     }
 
     private var sessionsText: String {
-        guard !isEmpty || isHomeSuperseded == true else { return "" }
-        guard endsSessions == true else {
-            return "Warning: Sign-in sessions and access requests here stay valid, since an upgrade is unfinished. "
-                + "For each person who was removed in \(region), run 'conclave access offboard' here after the rejoin.\n"
-        }
+        guard hasChanges, endsSessions else { return "" }
         guard isDone else { return "All sign-in sessions and access requests of this region will end.\n" }
         return "All sign-in sessions and access requests of this region have ended.\n"
             + "If you offboarded somebody in \(region), repeat that here, to list what they read in this region.\n"
@@ -134,14 +125,14 @@ struct RegionRejoin: RegionPlan, Sendable {
 
     /// Lists every difference, since the operator's consent covers only what the plan names.
     private var differencesText: String {
-        let text = (differences ?? []).text(itemsMax: .max)
-        guard hasChanges, isCompared == false else { return text }
-        return text + "Warning: Region \(region) does not answer, or an upgrade is unfinished, so the regions were not "
+        let text = differences.text(itemsMax: .max)
+        guard hasChanges, !isCompared else { return text }
+        return text + "Warning: Region \(region) does not answer, so the regions were not "
             + "compared. A rejoin may revert further changes that were made here, including revocations.\n"
     }
 
     private var unmatchedRulesText: String {
-        guard let unmatchedRules, !unmatchedRules.isEmpty else { return "" }
+        guard !unmatchedRules.isEmpty else { return "" }
         let commands = unmatchedRules.map { rule in
             let options =
                 (rule.account.map { " --account \($0)" } ?? "")
@@ -156,7 +147,7 @@ struct RegionRejoin: RegionPlan, Sendable {
     private var accountsOnlyText: String { "The accounts here will follow region \(region).\n" }
 
     private var emptyPlanText: String {
-        guard isHomeSuperseded != true else { return accountsOnlyText }
+        guard !isHomeSuperseded else { return accountsOnlyText }
         guard isUnpaired != true else {
             return "Warning: This region is not paired with \(region), so nothing can rejoin it. Check the name with "
                 + "'conclave region list'.\n"
@@ -170,33 +161,33 @@ struct RegionRejoin: RegionPlan, Sendable {
             ? "Warning: Region \(region) could not be asked whether it has taken over, so nothing can rejoin yet. If "
                 + "it was promoted, check the link with 'conclave region list' in both regions, and run this command again.\n"
             : "Nothing here waits to rejoin region \(region).\n"
-        guard hasRejoined != true else { return text + "This region has already rejoined it.\n" }
-        guard let lastPromotion, let localRegion else { return text }
+        guard !hasRejoined else { return text + "This region has already rejoined it.\n" }
+        guard let lastPromotion else { return text }
         return text + "This region took over from \(region) at \(lastPromotion.at). "
             + "If \(region) has not rejoined since, run this on a node there: conclave region rejoin \(localRegion)\n"
     }
 
     private var deletedText: String {
-        guard let deleted, !deleted.isEmpty else { return "" }
+        guard !deleted.isEmpty else { return "" }
         return "\n" + TextTable.text(["DELETED", "KEPT UNTIL"], deleted.map { [$0.arn, $0.deletionDate] })
             + "Region \(region) has deleted or replaced these. To recover one: conclave region replaced restore ARN\n"
     }
 
     private var pausedText: String {
-        if isCopy == true { return "Warning: No rejoin can finish yet: \(RegionHandler.copyReason).\n" }
+        if isCopy { return "Warning: No rejoin can finish yet: \(RegionHandler.copyReason).\n" }
         guard isPaused == true else { return "" }
         return "Warning: Region \(region) is paused here, so no rejoin can finish until you run: "
             + "conclave region resume \(region)\n"
     }
 
     private var planText: String {
-        let secretCountText = resourceCountText(secrets: secrets.count, parameters: parameters?.count ?? 0)
+        let secretCountText = resourceCountText(secrets: secrets.count, parameters: parameters.count)
         let accountsText = accounts.map {
             "The users, roles and policies of the account \($0) will be as region \(region) has them.\n"
         }.joined()
-        if secrets.isEmpty, (parameters ?? []).isEmpty { return accounts.isEmpty ? accountsOnlyText : accountsText }
+        if secrets.isEmpty, parameters.isEmpty { return accounts.isEmpty ? accountsOnlyText : accountsText }
         if isDone {
-            let removesVersions = secrets.contains { $0.removedVersions?.isEmpty != true }
+            let removesVersions = secrets.contains { !$0.removedVersions.isEmpty }
             return (removesVersions ? table : "") + "\(secretCountText) here will follow region \(region).\n"
                 + accountsText
         }
@@ -204,7 +195,7 @@ struct RegionRejoin: RegionPlan, Sendable {
             return "Region \(region) has taken over \(secretCountText).\n" + parametersText + accountsText
         }
         let historyText =
-            keepsHistory == true
+            keepsHistory
             ? "Their versions stay here, without labels. The versions under REMOVED may be deleted, since a secret has at most 100."
             : "Their history is not kept: every version is removed here, unless region \(region) has a label on it."
         return table + """
@@ -217,13 +208,13 @@ struct RegionRejoin: RegionPlan, Sendable {
     }
 
     private var parametersText: String {
-        guard let parameters, !parameters.isEmpty else { return "" }
+        guard !parameters.isEmpty else { return "" }
         let rows = parameters.map { parameter in
             let versions = parameter.lostVersions.map(\.description).joined(separator: ", ")
             return [parameter.account, parameter.name, versions.isEmpty ? "-" : versions]
         }
         let fate =
-            keepsHistory == true
+            keepsHistory
             ? "stays in 'conclave region replaced list' for \(ReplacedParameter.divergedRecoveryWindowDays) days"
             : "loses those versions"
         return "\n" + TextTable.text(["ACCOUNT", "PARAMETER", "NEVER ARRIVED"], rows) + """
@@ -235,9 +226,8 @@ struct RegionRejoin: RegionPlan, Sendable {
 
     private var table: String {
         func list(_ versions: [String]) -> String { versions.isEmpty ? "-" : versions.joined(separator: ", ") }
-        let rows: [[String]] = secrets.map { secret in
-            let removed = secret.removedVersions.map(list) ?? "all"
-            return [secret.account, secret.name, list(secret.lostVersions), "\(secret.keptVersionCount ?? 0)", removed]
+        let rows: [[String]] = secrets.map {
+            [$0.account, $0.name, list($0.lostVersions), "\($0.keptVersionCount)", list($0.removedVersions)]
         }
         return TextTable.text(["ACCOUNT", "SECRET", "NEVER ARRIVED", "KEPT", "REMOVED"], rows)
     }

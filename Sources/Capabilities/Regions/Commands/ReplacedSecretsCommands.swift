@@ -28,7 +28,7 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
             var list = ReplacedSecrets(secrets: [])
             for prefix in prefixes {
                 let found = try node.replacedItems(startingWith: prefix)
-                if !prefix.text.isEmpty, found.secrets.isEmpty, found.parameters?.isEmpty != false {
+                if !prefix.text.isEmpty, found.secrets.isEmpty, found.parameters.isEmpty {
                     RawSetting(text: prefix.text, origin: "--prefix").warn("matches nothing that was replaced")
                 }
                 list.formUnion(found)
@@ -75,9 +75,7 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
         private func confirmRestore(of arn: String) throws -> Bool {
             // No name starts with an ARN, so the list itself is empty.
             let plan = try node.send(ListReplacedItemsRequest(prefix: arn, warningsFor: arn)).restoreWarnings
-            for warning in plan?.warnings ?? ["The node is too old to compare the regions' KMS keys for a restore."] {
-                FileHandles.printToStandardError("Warning: \(warning)")
-            }
+            for warning in plan?.warnings ?? [] { FileHandles.printToStandardError("Warning: \(warning)") }
             guard plan?.mayWidenAccess == true else { return !confirmation.isDryRun }
             FileHandles.printToStandardError(
                 "The item's KMS key or policy may differ between the regions, so callers whom only the other one refuses may read it. "
@@ -91,7 +89,7 @@ extension LocalNodeOptions {
     fileprivate func replacedItems(startingWith prefix: NameSelection) throws -> ReplacedSecrets {
         var list = try send(
             ListReplacedItemsRequest(prefix: prefix.isForParameters ? prefix.parameterPath : prefix.text))
-        // Filters again, because nodes do not know `ssm:`, and one of release 0.9.0 ignores the prefix.
+        // Filters again, because nodes do not know `ssm:`.
         list.secrets.removeAll { !prefix.isPrefix(ofSecret: ARN($0.arn)?.resource(after: "secret:") ?? "") }
         return list
     }
@@ -124,17 +122,16 @@ struct ReplacedSecrets: Codable, Sendable {
     static let listedMax = 1_000
 
     var secrets: [Row]
-    /// Nodes of release 0.9.0 omit this field.
-    var parameters: [Row]?
+    var parameters: [Row] = []
     /// The number of further matches beyond ``listedMax`` of each kind; nil if there are none.
     var omitted: Int?
     var restoreWarnings: ReplacedItemWarnings?
 
     /// Adds the result for another prefix. If prefixes overlap, ``omitted`` becomes an upper bound.
     mutating func formUnion(_ other: ReplacedSecrets) {
-        let known = Set(secrets + (parameters ?? []))
+        let known = Set(secrets + parameters)
         secrets += other.secrets.filter { !known.contains($0) }
-        if let rows = other.parameters { parameters = (parameters ?? []) + rows.filter { !known.contains($0) } }
+        parameters += other.parameters.filter { !known.contains($0) }
         if let count = other.omitted { omitted = (omitted ?? 0) + count }
     }
 
@@ -143,7 +140,7 @@ struct ReplacedSecrets: Codable, Sendable {
         let path = name.hasPrefix("/") ? name : "/" + name
         let rows =
             secrets.filter { $0.arn.dropLast("-AbCdEf".count).hasSuffix(":secret:" + name) }
-            + (parameters ?? []).filter { $0.arn.hasSuffix(":parameter" + path) }
+            + parameters.filter { $0.arn.hasSuffix(":parameter" + path) }
         if let arn = rows.first?.arn, omitted == nil, rows.allSatisfy({ $0.arn == arn }) { return arn }
         let cause =
             rows.isEmpty && omitted == nil
@@ -152,7 +149,7 @@ struct ReplacedSecrets: Codable, Sendable {
     }
 
     var text: String {
-        let tables = [("SECRET", secrets), ("PARAMETER", parameters ?? [])].filter { !$1.isEmpty }.map { kind, rows in
+        let tables = [("SECRET", secrets), ("PARAMETER", parameters)].filter { !$1.isEmpty }.map { kind, rows in
             TextTable.text(
                 [kind, "REPLACED BY", "AT", "KEPT UNTIL"],
                 rows.map { [$0.arn, $0.replacedBy, $0.replacedAt, $0.deletionDate] })

@@ -31,7 +31,6 @@ extension RegionHandler {
 
     package func shareAccounts(with region: String) async throws {
         try validateName(region)
-        try await requirePolicies(areKnownTo: region)
         try requireSuccess(
             try await localCluster.proposeAndWait(.accounts(.share(with: region))), "the accounts are not shared")
         localCluster.logger.notice("an operator shares the accounts with a region", metadata: ["region": "\(region)"])

@@ -13,7 +13,7 @@ extension RegionHandler {
         guard let record = try? localCluster.store.replicas.region(region),
             case true? = try? await IncumbentProbe(localCluster: localCluster, record: record, group: group)
                 .isAnswered(countingAnyNode: true),
-            case .compared(let differences)? = try? await localCluster.compare(with: region, for: .promotion)
+            let differences = try? await localCluster.compare(with: region, for: .promotion)
         else { return nil }
         return differences.filter { !$0.effects.isEmpty }
     }

@@ -23,13 +23,13 @@ extension RegionHandler {
         try await localCluster.handle.catchUp()
         try await waitForClaims(from: region)
         let store = localCluster.store
-        var comparison: ComparisonResult?
+        var differences: [Difference]?
         if try store.replicas.takenOverCountByRegion()[region] != nil, try store.replicas.region(region) != nil {
             try await waitForHomeAnnouncement(from: region)
-            comparison = try await localCluster.compare(with: region, for: .rejoin)
+            differences = try await localCluster.compare(with: region, for: .rejoin)
         }
         var plan = try store.replicas.rejoinPlan(region, keepingHistory: keepingHistory)
-        if case .compared(let differences)? = comparison { plan.addComparison(differences) }
+        if let differences { plan.addComparison(differences) }
         return plan
     }
 
@@ -73,23 +73,15 @@ extension RegionHandler {
                 throw CommandFailure("nothing was changed: \(Self.copyReason)")
             }
             try checkPlan(plan.digest, is: approvedID)
-            let command: RegionCommand =
-                switch try store.level() {
-                case .v0_13...:
-                    .rejoinEndingSessions(region: region, plan: plan.stateDigest, keepsHistory: plan.keepsHistory)
-                case .v0_9...: .rejoinAsPlanned(region: region, plan: plan.stateDigest, keepsHistory: plan.keepsHistory)
-                default: .rejoin(region: region)
-                }
-            let outcome = try await localCluster.proposeAndWait(command)
+            let outcome = try await localCluster.proposeAndWait(
+                .rejoinEndingSessions(region: region, plan: plan.stateDigest, keepsHistory: plan.keepsHistory))
             if outcome == .failed(.accessChanged) { continue }
             try requireSuccess(outcome, "nothing follows region '\(region)'")
-            if try store.level() >= .v0_10 {
-                try await Self.rejoinRemainingResources(plan.resourceNumbers) { numbers in
-                    let command = StandbyCommand.rejoin(
-                        region: region, keepsHistory: plan.keepsHistory, resourceNumbers: numbers)
-                    try requireSuccess(
-                        try await localCluster.handle.proposeAndWait(.standby(command)), "a batch was refused")
-                }
+            try await Self.rejoinRemainingResources(plan.resourceNumbers) { numbers in
+                let command = StandbyCommand.rejoin(
+                    region: region, keepsHistory: plan.keepsHistory, resourceNumbers: numbers)
+                try requireSuccess(
+                    try await localCluster.handle.proposeAndWait(.standby(command)), "a batch was refused")
             }
             localCluster.logger.notice(
                 "an operator set secrets to follow the region that took them over", metadata: ["region": "\(region)"])

@@ -15,14 +15,7 @@ extension RegionHandler {
     func addStandbyRules(_ rules: [StandbyRule], for region: String) async throws {
         try validateName(region)
         try await localCluster.handle.catchUp()
-        guard try localCluster.store.level() >= .v0_10 else {
-            throw CommandFailure("no rule is added: this cluster has not finished its upgrade")
-        }
-        if let record = try localCluster.store.replicas.region(region),
-            try localCluster.store.replicas.level(ofRegion: region) ?? .v0_1 < .v0_10
-        {
-            try await refreshLevel(of: record.region)
-        }
+        if let record = try localCluster.store.replicas.region(region) { try await refreshLevel(of: record.region) }
         try await propose(.addRules(region: region, rules), for: region, "no rule is added")
         localCluster.logger.notice("an operator added a standby rule", metadata: ["region": "\(region)"])
     }
@@ -123,8 +116,7 @@ extension StandbyFailure {
     fileprivate func reason(region: String) -> String {
         switch self {
         case .regionNeedsUpgrade:
-            "region '\(region)' has not reported that it runs release 0.10.0; finish its upgrade, "
-                + "and see that the regions reach each other"
+            "region '\(region)' has not reported a finished upgrade; 'conclave region list' shows why"
         case .accountsNotShared: "the regions do not share their accounts"
         case .tooManyRules: "a region has at most \(StandbyRule.countMax) rules; use shorter prefixes"
         case .nameTakenOver: "a standby has taken over this name; run 'conclave region rejoin' first"

@@ -29,7 +29,6 @@ extension RegionHandler {
         guard target != store.scope.region else {
             throw failure("this is region \(target); run the command in the region that gives up its primaries")
         }
-        guard try store.level() >= .v0_10 else { throw failure("this cluster has not finished its upgrade") }
         guard let record = try store.replicas.region(target) else {
             throw failure("no region '\(target)' is paired; 'conclave region list' shows those that are")
         }
@@ -39,7 +38,10 @@ extension RegionHandler {
             }
             return try status(of: switchOver)
         }
-        if try store.replicas.level(ofRegion: target) ?? .v0_1 < .v0_10 { try await refreshLevel(of: record.region) }
+        try await refreshLevel(of: record.region)
+        guard try store.replicas.isUpgraded(region: target) else {
+            throw failure("region \(target) has not reported a finished upgrade; 'conclave region list' shows why")
+        }
         let uncopiedFunctionCount =
             try store.functions.list(toCopyTo: target, isSwitchingOver: true).count
             - store.functions.list(toCopyTo: target, isSwitchingOver: false).count
@@ -70,9 +72,7 @@ extension RegionHandler {
             }
             return SwitchOverStatus(to: target, .completed, SwitchOverScope())
         }
-        if try store.comparisons.canCompare(with: target) {
-            _ = try await localCluster.requestComparison(with: target, for: .verification)
-        }
+        _ = try await localCluster.requestComparison(with: target, for: .verification)
         try requireSuccess(
             try await localCluster.handle.proposeAndWait(.switchOver(.begin(target: target))), "cannot switch over")
         localCluster.logger.notice("an operator started a switch-over", metadata: ["region": "\(target)"])

@@ -54,7 +54,7 @@ extension RegionHandler {
     func hasTakenOver(_ region: Region, anyOf question: TakeoverQuestion) async throws -> Bool? {
         if !region.endpoints.isEmpty {
             let dialer = RegionDialer(localCluster: localCluster, region: region, group: group)
-            // Error ignored: an older release refuses the question, so that only its announcement can tell.
+            // Error ignored: if the region cannot be asked, only its announcement can tell.
             if let answer = try? await dialer.hasRegionTakenOver(anyOf: question) {
                 return try answer || isKnownTakeover(by: region.name)
             }

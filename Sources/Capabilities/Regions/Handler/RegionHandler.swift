@@ -25,6 +25,8 @@ package struct RegionHandler: Sendable {
     }
 
     private static let promotionBatchSize = 256
+    /// How long to wait for the first greeting of a region that cannot be dialled.
+    private static let greetingTimeout = Duration.seconds(5)
 
     let localCluster: LocalClusterContext
     let group: any EventLoopGroup
@@ -68,6 +70,14 @@ package struct RegionHandler: Sendable {
             region: region, tokenKey: token.key, caDigest: token.authority, localRegion: localInfo, group: group)
         var remote = try await pairing.pair(endpoints)
         remote.endpoints = remote.endpoints.merged(with: endpoints)
+        var dialled = remote
+        dialled.endpoints = endpoints
+        let probe = IncumbentProbe(localCluster: localCluster, record: .unpaired(dialled), group: group)
+        guard try await !probe.findsLevelTooLow() else {
+            throw CommandFailure(
+                "nothing is paired here: region '\(region)' \(RegionLinkFailure.levelTooLow); upgrade it, and pair again"
+            )
+        }
         let configuredEndpoints = ConfiguredEndpoints(remote: endpoints, local: ownEndpoints)
         var outcome = try await localCluster.proposeAndWait(
             .pair(remote, token: nil, configuredEndpoints: configuredEndpoints))
@@ -77,6 +87,20 @@ package struct RegionHandler: Sendable {
         try requireSuccess(outcome, "the other cluster knows this one now, but not the other way round")
         localCluster.logger.notice(
             "paired with a region", metadata: ["region": "\(region)", "cluster": "\(remote.clusterID)"])
+    }
+
+    /// Gets a greeting from a region that has just been paired or upgraded, since rules of `apply` read its stored level.
+    func refreshLevel(of region: Region) async throws {
+        let store = localCluster.store
+        guard try !store.replicas.isUpgraded(region: region.name) else { return }
+        let dialer = RegionDialer(localCluster: localCluster, region: region, group: group)
+        if region.endpoints.isEmpty {
+            _ = try await localCluster.wait(for: Self.greetingTimeout) {
+                try store.replicas.isUpgraded(region: region.name)
+            }
+        } else if let greeting = try? await dialer.connect().greeting {
+            try await localCluster.updateLevel(greeting.level, ofRegion: region.name)
+        }
     }
 
     package func setPaused(_ isPaused: Bool, _ region: String) async throws {

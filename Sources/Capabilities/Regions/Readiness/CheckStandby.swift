@@ -88,11 +88,11 @@ struct CheckStandby: AdminQuery {
         var redacted = report
         redacted.items = []
         redacted.warnings = []
-        for item in report.items + (report.warnings ?? []) {
+        for item in report.items + report.warnings {
             if let arn = item.resource, await !viewer.canDescribe(arn) {
                 redacted.omittedCount += 1
             } else if StandbyWarning(rawValue: item.code) != nil {
-                redacted.warnings?.append(item)
+                redacted.warnings.append(item)
             } else {
                 redacted.items.append(item)
             }

@@ -29,7 +29,7 @@ extension NodeContext {
         {
             facts.followsFormerPrimary = true
         }
-        facts.supportsFailoverByName = try store.level() >= .v0_12
+        facts.supportsFailoverByName = true
         facts.certificate = try certificateFacts()
         facts.keys = try await runBlocking { [store] in try keys ?? KeyFacts(in: store, for: region) }
         for case let source as any ReadinessSource in capabilities {

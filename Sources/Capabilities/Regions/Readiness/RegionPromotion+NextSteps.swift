@@ -16,7 +16,7 @@ extension RegionPromotion {
         let localRegion = node.store.scope.region
         let option = "--data-dir \(node.directory.path.shellQuoted)"
         var steps = isFollowed == true ? [] : ["Stop the nodes and runners of \(region), if any still run."]
-        if adoptedRules?.isEmpty == false, (try? node.store.level()) ?? .v0_1 >= .v0_12 {
+        if !adoptedRules.isEmpty {
             steps.append(
                 "Point the DNS name, or your load balancer, at the nodes of \(localRegion). "
                     + "Clients that trust both regions keep their settings. Others need a new application token, or: conclave cluster authority \(option)"
@@ -29,12 +29,12 @@ extension RegionPromotion {
         steps.append(
             "Have people sign in again, and restart the programs whose AWS SDK holds a role's session. "
                 + "Where the AWS CLI assumes a role, delete its cached sessions: rm -f ~/.aws/cli/cache/*.json")
-        if adoptedRules?.isEmpty == false { steps += await gapSteps(on: node) }
-        if replicas > 0, leavesRotationsDormant == true {
+        if !adoptedRules.isEmpty { steps += await gapSteps(on: node) }
+        if replicas > 0, leavesRotationsDormant {
             steps.append("Once a runner runs here, resume the rotations: conclave rotation resume \(option)")
         }
-        if replicas > 0, leavesRotationsDormant != true || secretsWithoutRule ?? 0 > 0 {
-            let secrets = leavesRotationsDormant == true ? "each secret without a standby rule" : "each secret"
+        if replicas > 0, !leavesRotationsDormant || secretsWithoutRule > 0 {
+            let secrets = leavesRotationsDormant ? "each secret without a standby rule" : "each secret"
             steps.append(
                 "Once a runner runs here, turn rotation on again for \(secrets) that rotated. For a function of your own, "
                     + "create it here and add --function: conclave secret rotate NAME --every SCHEDULE")
@@ -59,7 +59,7 @@ extension RegionPromotion {
             $0.region == node.store.scope.region && Self.localGaps.map(\.rawValue).contains($0.code)
         }
         let missing = report.items.filter { $0.region == region }.compactMap { missingItemsStep(for: $0, on: node) }
-        return missing + ((report.warnings ?? []) + gaps).map(step)
+        return missing + (report.warnings + gaps).map(step)
     }
 
     private func step(for item: StandbyReport.Item) -> String {

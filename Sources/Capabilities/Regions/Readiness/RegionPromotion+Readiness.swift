@@ -20,7 +20,7 @@ extension RegionPromotion {
             readiness = reports.first { $0.primary == region }
             readiness?.fillIn(dataDirectory: node.directory.path)
             warnings = try await runBlocking { try store.standbyKeys.policyWarnings(for: region) }
-            guard !isEmpty, endsSwitchOver != true, isFollowed != true, differences?.isEmpty != false,
+            guard !isEmpty, !endsSwitchOver, isFollowed != true, differences?.isEmpty != false,
                 let record = try store.replicas.region(region),
                 try store.replicas.deliveryPermission(to: region).isAllowed
             else {

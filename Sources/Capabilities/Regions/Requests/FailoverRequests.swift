@@ -34,12 +34,11 @@ struct PromoteRegionRequest: AdminRequest {
             expiredParameters: plan.expiredParameters, orphans: plan.orphans,
             adoptedRules: plan.adoptedRules.map { .init(account: $0.account?.description, prefix: $0.prefix) },
             movesHome: plan.movesHome, followers: plan.followingRegions, unpaired: plan.unpairedRegions,
-            isPromoted: acceptsLoss, plan: RegionHandler.id(ofPlan: plan.digest), endsSwitchOver: plan.endsSwitchOver)
+            leavesRotationsDormant: plan.replicas.isEmpty || plan.replicasWithoutRule != plan.replicas.count,
+            secretsWithoutRule: plan.replicasWithoutRule, isPromoted: acceptsLoss,
+            plan: RegionHandler.id(ofPlan: plan.digest), endsSwitchOver: plan.endsSwitchOver)
         if try node.store.standby.isStandby(of: region) { promotion.isStandby = true }
         promotion.addComparison(of: plan, in: node.store.scope.region)
-        promotion.secretsWithoutRule = plan.replicasWithoutRule
-        let hasNoRule = !plan.replicas.isEmpty && plan.replicasWithoutRule == plan.replicas.count
-        promotion.leavesRotationsDormant = try node.store.level() >= .v0_10 && !hasNoRule
         if promotion.isEmpty {
             promotion.lastPromotion = try node.store.replicas.region(region)?.lastPromotion.map { .init($0) }
         }

@@ -74,11 +74,11 @@ struct AddRegionRequest: AdminRequest {
 struct RegionRemoval: Codable, Sendable {
     /// The number of secrets and accounts with pending changes that the removed region will never receive.
     var droppedChanges: Int
-    /// Whether the two regions shared accounts until the removal. Nodes of release 0.9.0 omit this field.
-    var wereAccountsShared: Bool?
+    /// Whether the two regions shared accounts until the removal.
+    var wereAccountsShared: Bool
 }
 
-/// Ends a pairing. Nodes of release 0.8.0 answer without a body.
+/// Ends a pairing.
 struct RemoveRegionRequest: AdminRequest {
     let region: String
     /// The operator's consent to the ``StandInPlan``.
@@ -91,7 +91,7 @@ struct RemoveRegionRequest: AdminRequest {
             .write, ReplicasAuditAction.removeRegion, ["region": region, "endsStandIn": endsStandIn?.description])
     }
 
-    func answer(on node: NodeContext) async throws -> RegionRemoval? {
+    func answer(on node: NodeContext) async throws -> RegionRemoval {
         let handler = try node.regionHandler()
         try await handler.planRemoving(region).require(consent: endsStandIn)
         let accounts = RegionAccounts(try await handler.accounts())

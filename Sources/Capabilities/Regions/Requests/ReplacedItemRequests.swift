@@ -4,9 +4,8 @@ internal import Replicas
 
 /// Lists the secrets and parameters that another region has overwritten or deleted.
 struct ListReplacedItemsRequest: AdminRequest {
-    /// Nodes of release 0.9.0 ignore the prefix.
     let prefix: String?
-    /// The ARN of an item to restore. Nodes before release 0.12.0 ignore it.
+    /// The ARN of an item to restore.
     var warningsFor: String?
 
     static let path = ["region", "_0", "replacedSecrets"]

@@ -110,7 +110,6 @@ final class FailoverClientTracker: FailoverObserver {
     /// - Returns: False if the attempt must be repeated.
     private func store(clientsOf region: String) async -> Bool {
         do {
-            guard try state.store.level() >= .v0_13 else { return false }
             let command = StandInCommand.addClients(region: region, FailoverClients(clients(for: region)))
             // A refusal is final: the region has been removed, or this cluster is superseded.
             _ = try await state.proposeAndWait(Command(command))

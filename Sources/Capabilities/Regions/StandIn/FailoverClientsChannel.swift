@@ -21,7 +21,7 @@ struct FailoverClientsChannel: DeliveryChannel {
 
     mutating func nextRequest() throws -> SecretBytes? {
         let clients = try store.standby.failoverClients(servedBy: .local, of: region)
-        guard clients != sentClients, try store.replicas.level(ofRegion: region) ?? .v0_1 >= .v0_13 else { return nil }
+        guard clients != sentClients else { return nil }
         sentClients = clients
         var bytes: [UInt8] = []
         bytes.write(clients)
@@ -36,9 +36,7 @@ struct FailoverClientsChannel: DeliveryChannel {
         async throws -> ByteBuffer
     {
         let clients = try FailoverClients(decoding: request.bytes)
-        // The region may have been restored to an earlier level since it reported its own.
-        guard try localCluster.store.level() >= .v0_13,
-            try clients != localCluster.store.standby.failoverClients(servedBy: .remote, of: region)
+        guard try clients != localCluster.store.standby.failoverClients(servedBy: .remote, of: region)
         else { return ByteBuffer() }
         let command = StandInCommand.storeRemoteClients(region: region, session: session, clients)
         if let refusal = RegionRefusal(try await localCluster.handle.proposeAndWait(Command(command))) { throw refusal }

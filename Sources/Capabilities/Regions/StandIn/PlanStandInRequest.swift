@@ -3,8 +3,7 @@ internal import AuditRecords
 internal import CommandLine
 internal import Operator
 
-/// Asks what a change would do to the clients of another region. It is a request of its own, since a node before
-/// release 0.13.0 would ignore a flag for a dry run, and make the change.
+/// Asks what a change would do to the clients of another region.
 struct PlanStandInRequest: AdminRequest {
     enum Change: Codable, Sendable {
         case leaveAccounts
@@ -44,15 +43,9 @@ extension Confirmation<PlainConsent> {
     /// Shows the plan of a change and asks, if it would refuse clients or replace a cluster. Ends the command after a
     /// dry run.
     ///
-    /// - Returns: True if the operator has consented. Otherwise nil, so that the request stays as older nodes know it.
+    /// - Returns: True if the operator has consented; otherwise nil.
     func consent(to change: PlanStandInRequest.Change, on node: LocalNodeOptions) throws -> Bool? {
-        let plan: StandInPlan
-        do { plan = try node.send(PlanStandInRequest(change: change)) } catch let failure as CommandFailure
-            where failure.isUnknownRequest
-        {
-            guard isDryRun else { return nil }
-            throw CommandFailure("the node's release does not know --dry-run for this command; upgrade it first")
-        }
+        let plan = try node.send(PlanStandInRequest(change: change))
         if isDryRun, let failure = plan.failure { throw CommandFailure(failure) }
         for warning in plan.warnings ?? [] { FileHandles.printToStandardError("Warning: \(warning)") }
         let word = plan.confirmationWord

@@ -107,9 +107,6 @@ struct RefusedCallFindings {
                     + "'conclave region promote --from \(name)' here. This finding then names the next step."
             )
         }
-        guard try store.level() >= .v0_12 else {
-            return ("its upgrade is not finished", "conclave cluster upgrade --activate --data-dir DIRECTORY")
-        }
         guard let home = try store.sharedAccounts.home() else {
             return ("the two do not share their accounts", "\(orElse) " + (try adviceWithoutHome(record, roles)))
         }

@@ -46,7 +46,7 @@ extension RegionHandler {
         guard consent == true else {
             throw CommandFailure(
                 "another cluster is paired as '\(remote.name)'; to replace it while its clients stay served, "
-                    + "run the command again, with release 0.13.0 or later, which shows a plan and asks")
+                    + "run the command again, which shows a plan and asks")
         }
         localCluster.logger.notice(
             "an operator replaces the cluster of a region",
@@ -78,8 +78,6 @@ extension RegionHandler {
             firstStep = "conclave region promote --from \(name)"
         } else if try !store.standby.records(.outgoing).contains(where: { $0.region == name }) {
             firstStep = "conclave region standby add \(name)"
-        } else if try store.level() < .v0_13 {
-            firstStep = "conclave cluster upgrade --activate"
         } else {
             return true
         }

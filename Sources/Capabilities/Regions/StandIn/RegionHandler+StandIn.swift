@@ -1,5 +1,3 @@
-internal import Audit
-internal import AuditRecords
 internal import CommandLine
 internal import LMDB
 internal import ParameterStore
@@ -13,7 +11,7 @@ extension RegionHandler {
     func planLeavingAccounts() async throws -> StandInPlan {
         try await localCluster.handle.catchUp()
         let regions = try localCluster.store.failoverRegions()
-        let local = try await standIns(refusingAllCallsFor: regions).compactMap(\.self)
+        let local = try standIns(refusingAllCallsFor: regions).compactMap(\.self)
         let calls = "their calls for new names or with new keys, but accept keys that you revoke here afterwards"
         var plan = plan(of: local + (try regions.map { try remoteStandIn(by: $0.name, refusing: calls) }))
         if let home = try localCluster.store.sharedAccounts.home()?.region, home != localRegion, !local.isEmpty {
@@ -30,7 +28,7 @@ extension RegionHandler {
         // Without their home, the accounts are shared with no region.
         let isHome = try localCluster.store.sharedAccounts.home()?.region == name
         let regions = try localCluster.store.failoverRegions().filter { isHome || $0.name == name }
-        var standIns = try await standIns(refusingAllCallsFor: regions)
+        var standIns = try standIns(refusingAllCallsFor: regions)
         // The region serves by this one's rules until it hears that they are gone, unless it has rules of its own.
         if try localCluster.store.standby.peers().contains(name),
             try !localCluster.store.standby.records(.incoming).contains(where: { $0.region == name })
@@ -71,7 +69,7 @@ extension RegionHandler {
         var standIns: [StandInPlan.StandIn?] = []
         if let calls = refusedCalls(leaving: hasTakenPlace ? kept : kept + others) {
             // While a rule remains, the region goes on standing in, and only actual clients are a reason to ask.
-            standIns.append(try await standIn(for: region, refusing: calls, countsTakeover: kept.isEmpty))
+            standIns.append(try standIn(for: region, refusing: calls, countsTakeover: kept.isEmpty))
         }
         guard let calls = refusedCalls(leaving: kept + others) else { return plan(of: standIns) }
         return try plan(of: standIns, refusing: calls, alsoIn: [name])
@@ -86,8 +84,7 @@ extension RegionHandler {
         let regions = try store.failoverRegions(sharing: id.account).filter {
             try store.failoverCoverage(of: item, for: $0.name) == .replicated(isReplica: true)
         }
-        var standIns: [StandInPlan.StandIn?] = []
-        for region in regions { standIns.append(try await standIn(for: region, refusing: calls)) }
+        let standIns = try regions.map { try standIn(for: $0, refusing: calls) }
         return try plan(of: standIns, refusing: calls, alsoIn: regions.map(\.name))
     }
 
@@ -95,10 +92,8 @@ extension RegionHandler {
 
     private static let allCalls = "all their calls"
 
-    private func standIns(refusingAllCallsFor regions: [FailoverRegion]) async throws -> [StandInPlan.StandIn?] {
-        var standIns: [StandInPlan.StandIn?] = []
-        for region in regions { standIns.append(try await standIn(for: region, refusing: Self.allCalls)) }
-        return standIns
+    private func standIns(refusingAllCallsFor regions: [FailoverRegion]) throws -> [StandInPlan.StandIn?] {
+        try regions.map { try standIn(for: $0, refusing: Self.allCalls) }
     }
 
     /// Adds the clients that other regions serve for this one, and a warning for each region that may not have reported
@@ -109,11 +104,10 @@ extension RegionHandler {
         let store = localCluster.store
         var plan = plan(of: local + (try regions.map { try remoteStandIn(by: $0, refusing: calls) }))
         let warnings = try regions.filter {
-            try min(store.level(), store.replicas.level(ofRegion: $0) ?? .v0_1) < .v0_13 || freshFacts(of: $0) == nil
+            try !store.replicas.isUpgraded(region: $0) || freshFacts(of: $0) == nil
         }.map {
             "region \($0) has not reported which clients of \(localRegion) it serves, and this change may refuse them. "
-                + "To list them, run there first, with release 0.13.0 or later: "
-                + "conclave region remove \(localRegion) --dry-run"
+                + "To list them, run there first: conclave region remove \(localRegion) --dry-run"
         }
         if !warnings.isEmpty { plan.warnings = warnings }
         return plan
@@ -129,11 +123,11 @@ extension RegionHandler {
     }
 
     /// - Returns: Nil unless this region stands in for `region`.
-    private func standIn(for region: FailoverRegion, refusing calls: String, countsTakeover: Bool = true) async throws
+    private func standIn(for region: FailoverRegion, refusing calls: String, countsTakeover: Bool = true) throws
         -> StandInPlan.StandIn?
     {
         let hasTakenOver = try localCluster.store.standby.hasTakenPlace(of: region.name)
-        let clients = try await recentClients(for: region.name)
+        let clients = try recentClients(for: region.name)
         guard hasTakenOver && countsTakeover || !clients.isEmpty else { return nil }
         return StandInPlan.StandIn(
             region: region.name, servedBy: localRegion, hasTakenOver: hasTakenOver, refusedCalls: calls,
@@ -150,20 +144,11 @@ extension RegionHandler {
             clients: clients.map(StandInPlan.Client.init))
     }
 
-    private func recentClients(for name: String) async throws -> [FailoverClient] {
+    private func recentClients(for name: String) throws -> [FailoverClient] {
         let store = localCluster.store
         let now = localCluster.clock()
         var clients = try store.standby.failoverClients(servedBy: .local, of: name).all
         clients += localCluster.component(FailoverClientTracker.self).clients(for: name)
-        // Until the upgrade is finished, no node stores its clients, and only the trails know those of other nodes.
-        if try store.level() < .v0_13 {
-            let since = now.millisecondsSince1970 - FailoverClients.recentMilliseconds
-            clients += await localCluster.component(RegionTrails.self).failoverCalls(for: name, since: since).map {
-                FailoverClient(
-                    arn: $0.fields[.caller] ?? "", address: $0.fields[.address] ?? "",
-                    lastCallAt: Timestamp(millisecondsSince1970: $0.time))
-            }
-        }
         return FailoverClients(clients).recent(at: now)
     }
 }

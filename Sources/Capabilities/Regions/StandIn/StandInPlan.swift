@@ -68,11 +68,11 @@ struct StandInPlan: Codable, Sendable {
         return "Clients would be refused: \(standIn.sentence).\n" + clients
     }
 
-    /// Refuses a request that lacks the operator's consent, as every request of a release before 0.13.0 does.
+    /// Refuses a request that lacks the operator's consent.
     func require(consent: Bool?) throws(CommandFailure) {
         guard consent != true, let standIn = standIns.first else { return }
         throw CommandFailure(
             "nothing was changed: clients would be refused, since \(standIn.sentence); "
-                + "run the command again, with release 0.13.0 or later, which lists them and asks")
+                + "run the command again, which lists them and asks")
     }
 }

@@ -25,15 +25,15 @@ extension [ReplicaRegion] {
     package var conditionValue: ContextValue { .texts(compactMap(\.region)) }
 
     /// - Throws: InvalidParameterException for an entry with no region or with this cluster's own region.
-    package func replicaRequest(for secret: SecretKey, isForced: Bool?, _ call: Call) throws(APIError) -> ReplicaRequest
-    {
+    package func replicaRequest(isForced: Bool?, _ call: Call) throws(APIError) -> ReplicaRequest {
         var targets: [ReplicaRequest.Target] = []
         for entry in self {
             guard let region = entry.region, region != call.services.scope.region else { throw .invalidReplicaRegion }
             targets.append(ReplicaRequest.Target(region: region, kmsKeyID: entry.kmsKeyID))
         }
-        guard isForced == true else { return ReplicaRequest(targets) }
-        return try call.withForcedOverwrite(ReplicaRequest(targets), of: secret)
+        var request = ReplicaRequest(targets, isForced: isForced == true)
+        if isForced == true { request.requester = ReplicationRequester(call, in: call.region).encode() }
+        return request
     }
 }
 
@@ -63,7 +63,7 @@ enum ReplicateSecretToRegions: SecretOperation {
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<ReplicasOutput> {
         try call.requireLive(secret).flatMap { record throws(APIError) in
-            let request = try input.regions.replicaRequest(for: record.key, isForced: input.forcesOverwrite, call)
+            let request = try input.regions.replicaRequest(isForced: input.forcesOverwrite, call)
             return try call.whenCurrent().flatMap { call throws(APIError) in
                 // Without this check, a replica would be a way to bypass the policy of the primary's key.
                 try call.require(try ReplicationKeyPermission.decrypting(record, call.services))

@@ -22,13 +22,6 @@ package struct ReplicationAuthorizer: OverwriteAuthorizer {
         return decodedRequester.canOverwrite(attributes, permissions)
     }
 
-    package func isRoot(_ requester: [UInt8], of account: AccountID) -> Bool {
-        guard let principal = ReplicationRequester.decode(requester, in: services.scope)?.principal else {
-            return false
-        }
-        return principal.isRoot && principal.account == account.description
-    }
-
     package func hasDeny(_ policy: String) -> Bool {
         // Fail closed: a policy that cannot be parsed may contain a Deny.
         (try? Policy(stored: policy, for: .resource))?.hasDeny ?? true

@@ -77,26 +77,3 @@ extension ReplicationRequester {
         }
     }
 }
-
-extension Call {
-    /// Returns the request with `ForceOverwriteReplicaSecret` applied.
-    func withForcedOverwrite(_ unforced: ReplicaRequest, of key: SecretKey) throws(APIError) -> ReplicaRequest {
-        var request = unforced
-        if try store.runQuery({ try $0.level() }) >= .v0_9 {
-            request.isForced = true
-            request.requester = ReplicationRequester(self, in: region).encode()
-            return request
-        }
-        // Below feature level 0.9, the requester cannot be stored. Instead, evaluate its identity policies now, for any
-        // secret with that name.
-        let permissions = try services.authorizer.permissions(of: self)
-        request.isForced = request.targets.allSatisfy { target in
-            guard Region.isValidName(target.region) else { return false }
-            let secret = ParsedSecretAttributes(
-                missing: SecretAddress(key: key),
-                in: ARNScope(partition: services.scope.partition, region: target.region))
-            return ReplicationRequester(self, in: target.region).canOverwrite(secret, permissions)
-        }
-        return request
-    }
-}

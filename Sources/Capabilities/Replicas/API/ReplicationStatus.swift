@@ -64,7 +64,7 @@ extension DeliveryResult {
             return Self.nameTaken.reason(for: replica, of: secret) + " The caller is not authorized to overwrite it."
         case .overwriteUndecided:
             return Self.nameTaken.reason(for: replica, of: secret)
-                + " Until that region has finished its upgrade, only the account's root can overwrite it."
+                + " The overwrite could not be authorized there. Request the replica again."
         case .keyNotFound, .keyDisabled, .keyPendingDeletion, .unreadable, .keyDenied:
             return reason(key: replica.kmsKeyID, at: "arn:aws:kms:\(replica.region):\(account):")
         case .mixedKeys, .keyWithoutAlias, .primaryKeyUnusable:

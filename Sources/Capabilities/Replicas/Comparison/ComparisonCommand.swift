@@ -159,13 +159,6 @@ extension ComparisonCommand: StandbyStateCommand {
         }
     }
 
-    package var level: FeatureLevel {
-        switch self {
-        case .request(_, let purpose, _), .setProgress(_, let purpose, _), .storePage(_, let purpose, _): purpose.level
-        case .repair, .markDiverged, .recordSentCheckpoint, .recordReceivedCheckpoint: .v0_11
-        }
-    }
-
     package var requiresConfirmedTime: Bool { false }
     /// A repair may carry a revocation, and a switch-over away from a low disk needs its comparison.
     package var lowDiskExemption: Revocation? { .pairedLink }

@@ -1,7 +1,7 @@
 package import ByteCodec
 package import Crypto
 internal import LMDB
-package import State
+internal import State
 
 /// Why two regions are compared, which determines whose state is kept. Raw values are stored and sent.
 package enum ComparisonPurpose: UInt8, CaseIterable, Sendable {
@@ -17,9 +17,6 @@ package enum ComparisonPurpose: UInt8, CaseIterable, Sendable {
     case promotion = 5
 
     package var isVerification: Bool { self == .verification || self == .dryRun }
-
-    /// The level that both regions need.
-    package var level: FeatureLevel { self == .promotion ? .v0_13 : .v0_11 }
 }
 
 /// The requests to compare with one region for one purpose, and the last result. They are replicated, because any node
@@ -97,11 +94,6 @@ extension StoredComparisonPage: RegionRow {
 }
 
 extension ComparisonQueries {
-    /// Whether both regions have a release that compares.
-    package func canCompare(with region: String, for purpose: ComparisonPurpose = .verification) throws -> Bool {
-        try min(store.level(), store.replicas.level(ofRegion: region) ?? .v0_1) >= purpose.level
-    }
-
     package func record(of region: String, for purpose: ComparisonPurpose) throws -> ComparisonRecord {
         try store.environment.read { txn in try record(of: region, for: purpose, in: txn) }
     }

@@ -42,21 +42,15 @@ package struct CopyHeader: Equatable, Sendable {
 /// Builds the headers of one batch.
 package struct CopyHeaderBuilder {
     private let region: String
-    /// Nil if the region gets no headers.
-    private let timeline: TimelineID?
+    private let timeline: TimelineID
 
     package init(to region: String, of store: StateStore, in txn: borrowing ReadTransaction) throws {
         self.region = region
-        // A greeting stores the region's timeline before its level.
-        let isSupported =
-            try min(store.level(in: txn), store.replicas.level(ofRegion: region, in: txn) ?? .v0_1) >= .v0_11
-            || store.replicas.timeline(ofRegion: region, in: txn) != nil
-        timeline = isSupported ? try store.timeline(in: txn).id : nil
+        timeline = try store.timeline(in: txn).id
     }
 
-    package func header(for row: DeliveryRow, _ replication: SecretReplication?) -> CopyHeader? {
-        guard let timeline else { return nil }
-        return CopyHeader(
+    package func header(for row: DeliveryRow, _ replication: SecretReplication?) -> CopyHeader {
+        CopyHeader(
             position: TimelinePosition(timeline: timeline, index: row.logIndex),
             isEstablished: replication?.replica(in: region)?.isEstablished == true,
             followedEpoch: replication?.isReplica(of: region) == true ? replication?.promotionEpoch : nil,

@@ -147,15 +147,13 @@ package struct PendingDelivery: Sendable {
     /// The secret's scheduled deletion.
     var deletion: SecretRecord.Deletion?
 
-    /// Whether only a region at ``FeatureLevel/v0_10`` understands the delivery.
-    package var requiresStandbySupport: Bool { isRuleReplica || deletion != nil || copy.changeLevel >= .v0_10 }
-
     /// The copy to send instead if the values cannot be delivered.
     package var withoutValues: SecretCopy<SecretBytes>? {
         accessAttributes.map {
             SecretCopy<SecretBytes>(
                 account: copy.account, secret: copy.secret,
-                change: requiresStandbySupport ? .attributesAndDeletion($0, deletion) : .accessAttributes($0),
+                change: isRuleReplica || deletion != nil
+                    ? .attributesAndDeletion($0, deletion) : .accessAttributes($0),
                 header: copy.header)
         }
     }

@@ -85,6 +85,9 @@ package struct RegionRecord: Equatable, Sendable {
     package var remoteHistoryID: UInt64 = 0
     /// This cluster's most recent takeover from the region.
     package var lastPromotion: Promotion?
+
+    /// The record of a region that is about to be paired.
+    package static func unpaired(_ region: Region) -> RegionRecord { RegionRecord(region: region) }
 }
 
 extension RegionRecord: RegionRow {

@@ -15,25 +15,6 @@ extension RegionCommand: StateCommand {
         bytes.write(self)
     }
 
-    package var level: FeatureLevel {
-        switch self {
-        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .removeRegion, .beginPromotion,
-            .removeReplicas, .promote, .takeOver,
-            .rejoin, .beginSession, .setHistoryID:
-            .v0_5
-        case .accounts(let command): command.level
-        case .createSecret(let command, let request):
-            request.requester == nil ? max(command.version?.level ?? .v0_1, .v0_5) : .v0_9
-        case .addReplicas(_, let request): request.requester == nil ? .v0_5 : .v0_9
-        case .deliver(_, _, let copies):
-            copies.map { max($0.hasExpiryOrAuthor ? .v0_9 : .v0_5, $0.level) }.max() ?? .v0_5
-        case .settleDeliveries(_, let settlements):
-            settlements.contains(where: \.result.isOverwriteRefusal) ? .v0_9 : .v0_5
-        case .rejoinAsPlanned, .restoreReplaced, .settleAccounts, .setLevel: .v0_9
-        case .rejoinEndingSessions: .v0_13
-        }
-    }
-
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
         case .accounts(let command): command.effects
@@ -188,15 +169,6 @@ extension SecretCopy {
 }
 
 extension SecretCopy<ReplicaValue> {
-    var hasExpiryOrAuthor: Bool {
-        switch change {
-        case .stored(let content): content.versions.contains { $0.value?.expiry != nil || $0.author != nil }
-        case .values(let versions): versions.contains { $0.value?.expiry != nil || $0.author != nil }
-        case .removed, .primaryDeleted, .detached, .resendRequested, .read, .accessAttributes, .attributesAndDeletion:
-            false
-        }
-    }
-
     /// The wrapped data keys of the copy's values.
     var wrappedKeys: [WrappedKey] {
         var keys: [WrappedKey] = []

@@ -34,6 +34,11 @@ extension ReplicaQueries {
         try store.environment.read { txn in try level(ofRegion: name, in: txn) }
     }
 
+    /// Whether the region has greeted at ``FeatureLevel/oldestServed`` or above. Until it does, nothing is replicated.
+    package func isUpgraded(region name: String) throws -> Bool {
+        try level(ofRegion: name).map { $0 >= .oldestServed } ?? false
+    }
+
     package func level(ofRegion name: String, in txn: borrowing some Transaction & ~Copyable) throws -> FeatureLevel? {
         try store.get(RegionLevel.key(of: name), in: txn)?.level
     }

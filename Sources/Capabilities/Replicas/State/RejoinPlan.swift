@@ -29,10 +29,8 @@ package struct RejoinPlan: Sendable {
     package var parameters: [Parameter]
     /// The accounts whose users, roles and policies are replaced.
     package var accounts: [AccountID]
-    /// Always false below ``FeatureLevel/v0_9``.
     package var keepsHistory: Bool
-    /// Whether this region's sign-in sessions and access requests end. Always false below ``FeatureLevel/v0_13``, and
-    /// if nothing was taken over.
+    /// Whether this region's sign-in sessions and access requests end. False if nothing was taken over.
     package var endsSessions: Bool
     /// A hash of what rejoins, which `apply` checks. The secrets are read-only, so hashing their names also covers
     /// their versions.
@@ -57,9 +55,8 @@ package struct RejoinPlan: Sendable {
 }
 
 extension ReplicaQueries {
-    package func rejoinPlan(_ region: String, keepingHistory: Bool) throws -> RejoinPlan {
+    package func rejoinPlan(_ region: String, keepingHistory keepsHistory: Bool) throws -> RejoinPlan {
         try store.environment.read { txn in
-            let keepsHistory = try store.level(in: txn) >= .v0_9 && keepingHistory
             // Reserve space for the labelled versions that the new primary may send.
             let keptVersionsMax =
                 keepsHistory ? StateLimits.versionsPerSecretMax - StateLimits.totalLabelsPerSecretMax : 0
@@ -100,7 +97,7 @@ extension ReplicaQueries {
                 !numbers.isEmpty || !deletions.isEmpty || home?.region == region && home?.isTakenOver == true
             return RejoinPlan(
                 secrets: secrets, parameters: parameters, accounts: try rejoiningAccounts(region, in: txn),
-                keepsHistory: keepsHistory, endsSessions: try store.level(in: txn) >= .v0_13 && wasTakenOver,
+                keepsHistory: keepsHistory, endsSessions: wasTakenOver,
                 stateDigest: try rejoinDigest(region, keepsHistory: keepsHistory, in: txn), resourceNumbers: numbers,
                 differences: deletions)
         }

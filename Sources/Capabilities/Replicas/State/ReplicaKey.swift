@@ -76,10 +76,4 @@ extension DeliveryResult {
 
     /// Whether a key problem or low disk space keeps values from reaching the replica.
     package var blocksValues: Bool { isRetryable || self == .keyNotFound }
-
-    /// Returns the closest result that a cluster at `level` understands.
-    package func compatibleResult(at level: FeatureLevel) -> DeliveryResult {
-        if isRetryable, level < .v0_6 { return .keyNotFound }
-        return self == .diskLow && level < .v0_9 ? .unreadable : self
-    }
 }

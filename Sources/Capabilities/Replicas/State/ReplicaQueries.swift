@@ -272,18 +272,8 @@ extension ReplicaQueries {
             content.promotionEpoch = replication.promotionEpoch
             content.isRuleReplica = replica.isRuleReplica
             content.kmsKeyID = replica.isRuleReplica ? standbyKey?.name : replica.kmsKeyID
-            if content.rotation?.isDormant == true, try level(ofRegion: region, in: txn) ?? .v0_1 < .v0_10 {
-                content.rotation?.isDormant = false
-            }
-            for otherReplica in replication.replicas where otherReplica.region != region {
-                var target = ReplicaRequest.Target(otherReplica)
-                // A release without rules gets the key's name, so that its takeover cannot select the default key.
-                if target.isRuleReplica, !replica.isRuleReplica, try level(ofRegion: region, in: txn) ?? .v0_1 < .v0_10
-                {
-                    target = ReplicaRequest.Target(
-                        region: target.region, kmsKeyID: try keys.key(of: record, in: txn).name)
-                }
-                content.otherReplicas.append(target)
+            content.otherReplicas = replication.replicas.filter { $0.region != region }.map {
+                ReplicaRequest.Target($0)
             }
             var delivery = makeDelivery(.stored(content), requestIndex: replica.requestIndex)
             delivery.deliveredUpToValueNumber = max(

@@ -23,7 +23,7 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         case detached(requestIndex: UInt64)
         /// Asks the primary to send the secret again, whatever its state in the asking region.
         case resendRequested
-        /// The replica was last read on that day. Sent only to regions at ``FeatureLevel/v0_7`` or later.
+        /// The replica was last read on that day. Since ``FeatureLevel/v0_7``.
         case read(UTCDay)
         /// Only the attributes that control access to the replica, sent while its values cannot be delivered. Since
         /// ``FeatureLevel/v0_9``.
@@ -72,7 +72,7 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         var labels: [StagingLabel]
         /// Nil if the other region already has the value.
         package var value: Value?
-        /// Sent only with the value, and only to a region at ``FeatureLevel/v0_9`` or later.
+        /// Sent only with the value. Since ``FeatureLevel/v0_9``.
         var author: String?
     }
 
@@ -93,22 +93,6 @@ package struct SecretCopy<Value: Sendable>: Sendable {
     /// Whether the copy only reports a read. Reads are not changes: they do not count as lag, and are not audited as
     /// system events.
     package var isReadNotification: Bool { if case .read = change { true } else { false } }
-
-    /// The lowest feature level at which a region understands this copy.
-    var level: FeatureLevel { header == nil ? changeLevel : .v0_11 }
-
-    /// Like ``level``, without the header.
-    var changeLevel: FeatureLevel {
-        switch change {
-        case .stored(let content):
-            content.isRuleReplica || content.deletion != nil || content.rotation?.isDormant == true
-                ? .v0_10 : content.expectedDigest == nil ? .v0_5 : .v0_9
-        case .values, .removed, .detached, .resendRequested: .v0_5
-        case .read: .v0_7
-        case .accessAttributes: .v0_9
-        case .attributesAndDeletion, .primaryDeleted: .v0_10
-        }
-    }
 }
 
 /// The attributes of a primary that policies evaluate.

@@ -218,7 +218,7 @@ package enum DeliveryResult: UInt8, Error {
     // Since ``FeatureLevel/v0_9``. The primary's region produces these two results itself.
     /// A secret has the name, and the caller that forced the replica may not overwrite it.
     case overwriteDenied = 13
-    /// A secret has the name, and the region's release cannot report who may overwrite it.
+    /// A secret had the name, and the region could not report who may overwrite it. Occurs only in stored data.
     case overwriteUndecided = 14
 
     /// The region is low on disk space, and stores no values. Since ``FeatureLevel/v0_9``.

@@ -92,8 +92,7 @@ enum CreateSecretOperation: Operation {
         guard !input.name.utf8.contains(UInt8(ascii: "!")) else { throw .nameNotForCallers }
         let value = try input.value.value()
         let replicas = try input.replicaRegions.map { regions throws(APIError) in
-            try regions.replicaRequest(
-                for: SecretKey(account: call.account, name: name), isForced: input.forcesOverwrite, call)
+            try regions.replicaRequest(isForced: input.forcesOverwrite, call)
         }
         let primaryARN = try input.validatedPrimaryARN(hasValue: value != nil, call)
         let tags = try Tags.parse(input.tags ?? [])

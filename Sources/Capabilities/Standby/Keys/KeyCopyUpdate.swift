@@ -10,7 +10,7 @@ enum KeyCopyUpdate: Equatable, Sendable {
     case complete(AccountID, keys: [KeyID])
     /// Every replica whose key has lost an alias has been delivered again or withheld.
     case redelivered(AccountID)
-    /// The account's copies no longer apply, because the region was restored under a release that does not send them.
+    /// The account's copies no longer apply. Occurs only in stored logs.
     case suspend(AccountID)
 
     func encode(to bytes: inout [UInt8]) {

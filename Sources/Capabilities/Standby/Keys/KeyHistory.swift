@@ -35,7 +35,6 @@ struct KeyHistory {
 
     /// Returns the rows that a comparison adds or changes. A key's state precedes its matches.
     func changedRows(for keys: [KeySummary], _ matches: [KeyMatch]) throws -> [RemoteKey] {
-        guard try store.level() >= .v0_11 else { return [] }
         var rows: [RemoteKey] = []
         var updatedIDs: [String: [String]] = [:]
         for (key, match) in zip(keys, matches) {

@@ -36,8 +36,7 @@ struct KeyComparisonRequest: Equatable, Sendable {
     var keys: [KeySummary] = []
     /// The result of a finished comparison, for the standby to store.
     var report: KeyReport?
-    /// Nil is not encoded, for regions below ``FeatureLevel/v0_11``. With a report, an empty list confirms that the
-    /// sender keeps its copies current.
+    /// Nil is not encoded. With a report, an empty list confirms that the sender keeps its copies current.
     var copyUpdates: [KeyCopyUpdate]?
 
     func encode() -> [UInt8] {
@@ -155,10 +154,6 @@ extension StandbyKeyQueries {
         guard local.grantsDigest == remote.grantsDigest else { return .grantsDiffer }
         guard local.tagsDigest == remote.tagsDigest else { return .tagsDiffer }
         return local.aliases == remote.aliases ? .matches : .aliasesDiffer
-    }
-
-    func supportsKeyCopies(with region: String) throws -> Bool {
-        try min(store.level(), store.replicas.level(ofRegion: region) ?? .v0_10) >= .v0_11
     }
 
     func sharedAccounts(with region: String) throws -> [AccountID] {

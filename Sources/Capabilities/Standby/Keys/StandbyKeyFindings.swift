@@ -114,15 +114,11 @@ extension StandbyKeyQueries {
     }
 
     private func hasUnenforcedKeys(with region: String) throws -> Bool {
-        let isStandby = try store.standby.keyReport(.incoming, of: region) != nil
-        let isSupported = try supportsKeyCopies(with: region)
-        guard try isStandby || !isSupported && store.standby.keyReport(.outgoing, of: region) != nil else {
-            return false
-        }
+        guard try store.standby.keyReport(.incoming, of: region) != nil else { return false }
         let copies = KeyCopies(store: store, region: region)
         return try sharedAccounts(with: region).contains { account in
             try store.environment.read { txn in
-                if isSupported, try copies.areComplete(for: account, in: txn) { return false }
+                if try copies.areComplete(for: account, in: txn) { return false }
                 return try store.kms.aliases(of: account, in: txn).contains {
                     try store.kms.key($0.key, in: txn)?.spec == .symmetric
                 }

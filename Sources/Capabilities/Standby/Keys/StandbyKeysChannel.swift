@@ -96,8 +96,7 @@ struct StandbyKeysChannel: DeliveryChannel {
     }
 
     private mutating func queueCopyRequests() async throws {
-        guard try store.standbyKeys.supportsKeyCopies(with: region),
-            try isEnabled(rules: rules()) || store.standby.keyReport(.incoming, of: region) != nil,
+        guard try isEnabled(rules: rules()) || store.standby.keyReport(.incoming, of: region) != nil,
             try store.standbyKeys.keyRevision(for: region) != copies.revision
         else { return }
         let requests: [KeyComparisonRequest]
@@ -256,8 +255,6 @@ struct StandbyKeysChannel: DeliveryChannel {
         if !request.keys.isEmpty || request.copyUpdates != nil { try await localCluster.handle.catchUp() }
         if let updates = request.copyUpdates {
             try await localCluster.updateCopies(updates, of: region, session: session)
-        } else if request.report != nil, try !store.standbyKeys.supportsKeyCopies(with: region) {
-            try await localCluster.updateCopies(store.accounts().map { .suspend($0) }, of: region, session: session)
         }
         if let report = request.report, try report != store.standby.keyReport(.incoming, of: region) {
             try await localCluster.proposeAndWait(.storeIncomingReport(region: region, session: session, report))

@@ -85,14 +85,6 @@ extension StandbyKeysCommand: StandbyStateCommand {
         }
     }
 
-    var level: FeatureLevel {
-        switch self {
-        case .storeOutgoingReport, .storeIncomingReport, .requeue: .v0_10
-        case .storeRemoteKeys(_, _, let keys): keys.contains(where: \.target.isDisabled) ? .v0_11 : .v0_10
-        case .updateCopies: .v0_11
-        }
-    }
-
     var requiresConfirmedTime: Bool { false }
     /// A refusal would end the delivery session, which also carries revocations.
     var lowDiskExemption: Revocation? { .pairedLink }

@@ -84,11 +84,6 @@ extension ParameterReplicaCommand: StandbyStateCommand {
         }
     }
 
-    package var level: FeatureLevel {
-        guard case .deliver(_, _, let copies) = self else { return .v0_10 }
-        return copies.contains { $0.header != nil } ? .v0_11 : .v0_10
-    }
-
     package var requiresConfirmedTime: Bool { true }
 
     package var lowDiskExemption: Revocation? {

@@ -35,7 +35,7 @@ package protocol ReadinessSource {
 /// What one region tells the other of a standby rule about itself. Stored and sent as JSON. Since
 /// ``FeatureLevel/v0_10``.
 ///
-/// New members must be optional, since the regions may run different releases.
+/// New members must be optional, since the regions may run different releases, and stored facts outlast an upgrade.
 package struct RegionFacts: Codable, Equatable, Sendable {
     /// The secrets and parameters that neither a rule nor a requested replica brings to the other region.
     package struct Uncovered: Codable, Equatable, Sendable {
@@ -106,8 +106,9 @@ package struct RegionFacts: Codable, Equatable, Sendable {
     /// True if an account is contested, and follows a region that this one has taken over from; otherwise nil.
     package var followsFormerPrimary: Bool?
     package var primary: Primary?
-    /// Whether all nodes accept calls for the other region. Releases before 0.12.0 omit this and the next two.
+    /// Always true. Release 0.13.0 warns about a region that omits it.
     package var supportsFailoverByName: Bool?
+    /// Facts that were stored before release 0.12.0 lack this and ``keys``.
     package var certificate: CertificateFacts?
     package var keys: KeyFacts?
     /// The nodes that cannot report on their certificates, such as "node 2". Nil if there are none.

@@ -7,19 +7,9 @@ internal import State
 extension StandbyComparison {
     var clientWarnings: [StandbyReport.Item] {
         [
-            releaseWarnings, nameWarnings, uncheckedNodeWarnings, trustWarnings, signInWarnings, receiverWarnings,
+            nameWarnings, uncheckedNodeWarnings, trustWarnings, signInWarnings, receiverWarnings,
             policyWarnings, keyPolicyWarnings, keyWarnings, signingKeyWarnings,
         ].flatMap { $0 }
-    }
-
-    private var releaseWarnings: [StandbyReport.Item] {
-        [primary, standby].filter { $0.facts != nil && $0.facts?.supportsFailoverByName != true }.map { side in
-            warning(
-                .oldRelease, fixIn: side,
-                "Region \(side.region) has not finished its upgrade to release 0.12.0. Clients may need the address, "
-                    + "CA and region of \(standby.region), and names, receivers and KMS keys may be unchecked.",
-                "Finish the upgrade.")
-        }
     }
 
     private var nameWarnings: [StandbyReport.Item] {

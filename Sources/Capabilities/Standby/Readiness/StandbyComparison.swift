@@ -127,7 +127,7 @@ package struct StandbyComparison {
         // Both directions of the rules must advise the same home.
         let home = knownHome ?? (hasReverseRules ? min(primary.region, standby.region) : primary.region)
         return [(primary, standby), (standby, primary)].compactMap { side, other in
-            // A former home of release 0.10.0 reports that it shares nothing until it has rejoined.
+            // A former home has a finding of its own until it has rejoined.
             guard let facts = side.facts,
                 !facts.findings.contains(where: { $0.code == ReplicasFindingCode.regionRejoinNeeded.rawValue })
             else { return nil }

@@ -33,8 +33,8 @@ package struct StandbyReport: Codable, Sendable {
     var lagSeconds: Int?
     /// Ordered from most to least severe.
     package var items: [Item]
-    /// The ``StandbyWarning``s, which do not count for ``isReady``. Nodes before release 0.12.0 omit them.
-    package var warnings: [Item]?
+    /// The ``StandbyWarning``s, which do not count for ``isReady``.
+    package var warnings: [Item]
     /// The findings that are too many to list, or that the caller may not see.
     package var omittedCount: Int
     var neverMoves = [
@@ -47,7 +47,7 @@ package struct StandbyReport: Codable, Sendable {
 
     package var text: ColouredText {
         let verdict: ColouredText = isReady ? "\("ready", .good)" : "\("not ready", .warning)"
-        let caveat = warnings?.isEmpty == false ? "A takeover may affect some clients; see the warnings below.\n" : ""
+        let caveat = warnings.isEmpty ? "" : "A takeover may affect some clients; see the warnings below.\n"
         let gaps = Set(items.filter { $0.severity != .advice }.map(\.code.asOneLine)).sorted()
         let cause = gaps.isEmpty ? "" : "To make it ready, fix: \(gaps.joined(separator: ", ")).\n"
         return "Region \(standby) is \(verdict) to take over from \(primary).\n\(cause)\(caveat)\(details)"
@@ -61,7 +61,7 @@ package struct StandbyReport: Codable, Sendable {
             let age = pendingChanges == 0 ? "" : ", the oldest for \(lagSeconds) s"
             text += "Changes waiting for \(standby)\(time): \(pendingChanges)\(age).\n"
         }
-        let findings = (items + (warnings ?? [])).map {
+        let findings = (items + warnings).map {
             Finding(existingCode: $0.code, severity: $0.severity, subject: $0.subject, text: $0.text, advice: $0.advice)
         }
         for block in FindingBlock.blocks(of: findings, catalog: FindingCatalog(StandbyGap.allCases)) {
@@ -83,7 +83,7 @@ package struct StandbyReport: Codable, Sendable {
             return item
         }
         items = items.map(filled)
-        warnings = warnings?.map(filled)
+        warnings = warnings.map(filled)
     }
 }
 

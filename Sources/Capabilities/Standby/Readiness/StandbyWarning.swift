@@ -2,7 +2,6 @@ package import Operator
 
 /// The codes of what would fail for some clients after a takeover. They do not keep a standby from being ready.
 package enum StandbyWarning: String, FindingCode {
-    case oldRelease = "standby-old-release"
     case noPublicName = "standby-no-public-name"
     case nameMissing = "standby-certificate-name-missing"
     case unchecked = "standby-certificate-unchecked"
@@ -18,10 +17,6 @@ package enum StandbyWarning: String, FindingCode {
 
     package var entry: FindingEntry {
         switch self {
-        case .oldRelease:
-            Self.checkEntry(
-                "A region has not finished its upgrade to 0.12.0, so clients may need new settings after a takeover.",
-                fix: "Finish the [upgrade](docs/run/upgrade.md) in both regions.")
         case .noPublicName:
             Self.checkEntry(
                 "The primary's certificate names only its nodes, so there is no name to move.",

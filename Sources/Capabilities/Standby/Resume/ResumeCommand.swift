@@ -71,8 +71,6 @@ extension ResumeCommand: StandbyStateCommand {
         if case .recover(_, let recoveries) = self { recoveries.map(\.item) } else { [] }
     }
 
-    package var level: FeatureLevel { .v0_11 }
-
     package var requiresConfirmedTime: Bool { true }
 
     package var lowDiskExemption: Revocation? { nil }

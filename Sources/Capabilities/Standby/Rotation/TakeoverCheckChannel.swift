@@ -9,7 +9,7 @@ internal import State
 
 /// Asks a standby region whether it has taken over items for which this region is still the primary: after a node has
 /// started, after a sign of a takeover, and while this cluster is reverted. The request is a `TakeoverQuestion`, and the
-/// response is one flag. Release 0.11.0 sends no question, and ignores one.
+/// response is one flag.
 ///
 /// After a "yes", the standby's deliveries claim those secrets, which ends their rotation here. It then answers
 /// "no", and the other secrets rotate again.
@@ -46,7 +46,6 @@ struct TakeoverCheckChannel: DeliveryChannel {
         isReadOnly = try !store.replicas.deliveryPermission(to: region, isAhead: false).isAllowed
         if isReadOnly {
             guard !check.hasTakenOver, try store.revert() != nil,
-                try store.replicas.level(ofRegion: region) ?? .v0_1 >= .v0_12,
                 try store.environment.read({ try store.standby.regionsWithRuleReplicas(in: $0) }).contains(region)
             else { return nil }
         } else if check.confirmedIndex >= check.requestedIndex {
@@ -90,15 +89,14 @@ struct TakeoverCheckChannel: DeliveryChannel {
             throw RegionRefusal.sessionEnded
         }
         guard record.lastPromotion != nil else { return ByteBuffer(bytes: [0]) }
-        let question = request.count == 0 ? nil : try TakeoverQuestion(decoding: request.bytes)
+        let question = try TakeoverQuestion(decoding: request.bytes)
         let hasTakenOver = try await localCluster.runtime.runBlocking {
-            if let question, try store.standby.hasTakenOver(anyOf: question, from: region) { return true }
+            if try store.standby.hasTakenOver(anyOf: question, from: region) { return true }
             return try store.withIndex(UnannouncedTakeover.self) { index, _ in
                 index.entries[UnannouncedTakeover(region: region)] != nil
             }
         }
-        if hasTakenOver { return ByteBuffer(bytes: [1]) }
-        return ByteBuffer(bytes: question == nil ? [0] : [0, pageOnlyMarker])
+        return ByteBuffer(bytes: hasTakenOver ? [1] : [0, pageOnlyMarker])
     }
 }
 

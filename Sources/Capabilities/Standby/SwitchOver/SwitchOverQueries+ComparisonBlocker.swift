@@ -4,7 +4,6 @@ internal import State
 extension SwitchOverQueries {
     /// Keeps a switch-over from stopping writes until the verification that it has requested finds the regions equal.
     package func comparisonBlocker(ofSwitchOverTo target: String) throws -> SwitchOverBlocker? {
-        guard try store.comparisons.canCompare(with: target) else { return nil }
         let record = try store.comparisons.record(of: target, for: .verification)
         guard !record.isOpen else {
             let progress = record.pageCount > 0 ? " (page \(record.pageCount))" : ""

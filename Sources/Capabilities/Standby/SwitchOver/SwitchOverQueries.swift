@@ -118,7 +118,7 @@ package struct SwitchOverQueries: Sendable {
     {
         let text: String
         if try store.replicas.level(ofRegion: target, in: txn) ?? .v0_1 < .v0_10 {
-            text = "region \(target) has not reported that it runs release 0.10.0; finish its upgrade"
+            text = "region \(target) has not reported a finished upgrade"
         } else if let hold = try store.replicas.deliveryPermission(to: target, in: txn).hold {
             text =
                 hold == .regionPaused

@@ -1,3 +1,4 @@
+import ByteCodec
 import NIOCore
 import Testing
 
@@ -40,20 +41,17 @@ struct AuthorityUpdateTests {
         #expect(try !accepts([old, new], from: new, knowing: [new]), "a node that is behind")
     }
 
-    @Test("the update is encoded after the level, from level 8 on")
+    @Test("the update is encoded after the level")
     func bytes() throws {
         let update = CAUpdate(senderCAPEM: "A", trustedBundleDigest: Digest(ofBundle: "B"))
         let members = RegionMembership()
-        let start = Array(GreetingRequest(members: members, level: .v0_5).body.readableBytesView)
-        let request = GreetingRequest(members: members, level: .v0_9, caUpdate: update)
-        let end: [UInt8] = [0, 8, 1, 1, 1, 0x41] + update.trustedBundleDigest.bytes
-        #expect(Array(request.body.readableBytesView) == start + end)
-        #expect(try GreetingRequest(decoding: request.body) == request)
-        #expect(
-            GreetingRequest(members: members, level: .v0_8, caUpdate: update).body.readableBytes == start.count + 2)
+        let request = GreetingRequest(members: members, level: .v0_13, caUpdate: update, introduction: .sample)
+        let fields: [UInt8] = [0, 12, 1, 1, 1, 0x41] + update.trustedBundleDigest.bytes + [1]
+        #expect(Array(request.body.readableBytesView).starts(with: members.encoded + fields))
+        #expect(try GreetingRequest.decode(request.body) == request)
         let paused = CAUpdate(senderCAPEM: nil, trustedBundleDigest: update.trustedBundleDigest)
         let greeting = GreetingResponse(
-            dialsCaller: true, endpoints: [], members: members, level: .v0_9, caUpdate: paused)
-        #expect(try GreetingResponse(decoding: greeting.body) == greeting)
+            dialsCaller: true, endpoints: [], members: members, level: .v0_13, caUpdate: paused, introduction: .sample)
+        #expect(try GreetingResponse.decode(greeting.body) == greeting)
     }
 }

@@ -13,10 +13,6 @@ struct EarlyRejoinTests {
     func includesTheAccounts() async throws {
         let former = try await TestRegion("us-east-1")
         let survivor = try await TestRegion("eu-west-1")
-        for region in [former, survivor] {
-            region.log.raise(to: .newest)
-            await eventually("the level has risen") { try region.store.level() == .newest }
-        }
         try await former.add(survivor, try await survivor.token())
         try await former.admin.shareAccounts(with: survivor.name)
         try await survivor.admin.followAccounts(of: former.name)

@@ -148,7 +148,8 @@ struct PairingTests {
                         true
                     }.makeSessionToAnyPeer()
                 }
-                _ = try await link.greet(with: GreetingRequest(members: RegionMembership(), level: .newest))
+                _ = try await link.greet(
+                    with: GreetingRequest(members: RegionMembership(), level: .newest, introduction: .sample))
             }
             try await greet(as: RegionProtocol.link)
             await #expect(throws: RegionLinkFailure.notPaired) { try await greet(as: WireFormat.applicationProtocol) }
@@ -269,7 +270,8 @@ struct PairingTests {
             try await there.admin.remove("us-east-1")
             // The existing link closes on the next request, and new links are refused.
             await #expect(throws: RegionLinkFailure.self) {
-                try await link.greet(with: GreetingRequest(members: RegionMembership(), level: .newest))
+                try await link.greet(
+                    with: GreetingRequest(members: RegionMembership(), level: .newest, introduction: .sample))
             }
             await #expect(throws: RegionLinkFailure.notPaired) { try await caller.connect() }
             #expect(try await refusal { try await here.add(there, token) }?.contains("used up") == true)

@@ -36,10 +36,6 @@ struct RegionComparisonTests {
     ) async throws {
         let primary = try await TestRegion("us-east-1")
         let standby = try await TestRegion("eu-west-1")
-        for region in [primary, standby] {
-            region.log.raise(to: .newest)
-            await eventually("the level has risen") { try region.store.level() == .newest }
-        }
         let (dialer, listener) = primaryDials ? (primary, standby) : (standby, primary)
         try await dialer.add(listener, try await listener.token(), canBeDialled: false)
         let leaders = [primary, standby].map { region in Task { await region.lead() } }

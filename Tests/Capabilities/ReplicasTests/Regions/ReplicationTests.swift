@@ -103,31 +103,17 @@ struct ReplicationTests {
         }
     }
 
-    @Test("replica reads are reported only to a region whose level supports them", arguments: [true, false])
+    @Test("replica reads are reported to the primary", arguments: [true, false])
     func reads(canBeDialled: Bool) async throws {
         try await withPair(canBeDialled: canBeDialled) { here, there in
             try await here.write("first", to: secret)
             try await replicate(secret, from: here, to: there)
             await eventually("the value is there") { try there.record(secret) != nil }
-            var day = TestRegion.now.adding(days: -400).day
-            /// Records a read on the next day, waits until no delivery is pending, and returns the day that the primary
-            /// knows.
-            func reportNextRead() async throws -> UTCDay? {
-                day = day.start.adding(days: 1).day
-                try await there.recordRead(of: secret, on: day)
-                await eventually("nothing waits") {
-                    try there.store.replicas.pendingDeliveries(to: here.name, after: 0).isEmpty
-                }
-                await here.home.handle.waitUntilVisible()
-                return try here.record(secret)?.replication?.replicas.first?.lastAccessedDay
+            let day = TestRegion.now.day
+            try await there.recordRead(of: secret, on: day)
+            await eventually("the primary knows the day") {
+                try here.record(secret)?.replication?.replicas.first?.lastAccessedDay == day
             }
-            #expect(try await reportNextRead() == nil)
-
-            // The links stay open, and learn of the new level from the next greeting.
-            for region in [here, there] { region.log.raise(to: .v0_7) }
-            var known: UTCDay?
-            for _ in 0..<300 where known == nil { known = try await reportNextRead() }
-            #expect(known == day)
         }
     }
 

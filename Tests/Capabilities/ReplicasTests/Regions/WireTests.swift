@@ -48,16 +48,15 @@ struct WireTests {
     func messages() throws {
         let members = RegionMembership(
             activeNodeIDs: [1, 3].map(NodeID.init), lastRemovalAt: Timestamp(millisecondsSince1970: 5))
-        let old = GreetingRequest(members: members, level: .v0_5)
-        let new = GreetingRequest(members: members, level: .v0_6)
-        #expect(try GreetingRequest(decoding: old.body) == old && GreetingRequest(decoding: new.body) == new)
-        #expect(Array(new.body.readableBytesView) == Array(old.body.readableBytesView) + [0, 5])
+        let request = GreetingRequest(members: members, level: .oldestServed, introduction: .sample)
+        #expect(try GreetingRequest.decode(request.body) == request)
         let endpoints = [try #require(NodeAddress("node.example:8444")), try #require(NodeAddress("[::1]:1"))]
-        let greeting = GreetingResponse(dialsCaller: true, endpoints: endpoints, members: members)
-        #expect(try GreetingResponse(decoding: greeting.body) == greeting)
+        let greeting = GreetingResponse(
+            dialsCaller: true, endpoints: endpoints, members: members, level: .newest, introduction: .sample)
+        #expect(try GreetingResponse.decode(greeting.body) == greeting)
         var later = greeting.body
         later.writeInteger(UInt64(5))
-        #expect(try GreetingResponse(decoding: later) == greeting, "a later release may say more")
+        #expect(try GreetingResponse.decode(later) == greeting, "a later release may say more")
         let start = SessionStart(number: 5, historyID: 6)
         #expect(try SessionStart(decoding: start.body) == start)
         let delivery = try Delivery(
@@ -67,6 +66,15 @@ struct WireTests {
         let results: [DeliveryResult] = [.done, .incomplete]
         #expect(try [DeliveryResult](decoding: results.body) == results)
         #expect(throws: DecodingFailure.unknownValue) { try [DeliveryResult](decoding: ByteBuffer(bytes: [99])) }
+    }
+
+    @Test(
+        "a greeting is not read beyond a level that is too low or missing",
+        arguments: [[], [0, 5], [0, 11, 7]] as [[UInt8]])
+    func lowLevel(end: [UInt8]) throws {
+        let bytes = RegionMembership().encoded + end
+        #expect(try GreetingRequest.decode(ByteBuffer(bytes: bytes)) == nil)
+        #expect(try GreetingResponse.decode(ByteBuffer(bytes: [1, 0] + bytes)) == nil)
     }
 
     @Test("a proof is bound to one token, one listener and one request")

@@ -143,7 +143,6 @@ struct KeyCopyTests {
     func endedSession() throws {
         let command = StandbyKeysCommand.updateCopies(
             region: primary, session: session - 1, [.complete(account, keys: [])])
-        #expect(command.level == .v0_11)
         #expect(try standby.fixture.apply(Command(command)) != .done)
         #expect(try !matches("a").areCopied)
     }

@@ -176,7 +176,6 @@ struct RecoveryRecordTests {
             TimelineCommand.recovery(change).write(to: &written)
             #expect(written == [50, 5] + expected)
             #expect(try RecoveryChange(decoding: expected.span.bytes) == change)
-            #expect(TimelineCommand.recovery(change).level == .v0_13)
         }
         let unknown: [UInt8] = [0]
         #expect(throws: DecodingFailure.unknownValue) { try RecoveryChange(decoding: unknown.span.bytes) }

@@ -133,7 +133,6 @@ struct RegionFormatTests {
         value.expiry = Expiry(from: Timestamp(millisecondsSince1970: 0), to: Timestamp(millisecondsSince1970: 0x0300))
         let copy = Self.copy(.values([Self.version("v1", .binary, [.current], value)]))
         let mutation = Mutation.fixed(.region(.deliver(from: "r", session: 8, [copy])))
-        #expect(mutation.command.level == .v0_9)
         #expect(
             mutation.encode().suffix(24) == [0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 3, 0, 1, 0x72, 1, 1, 2, 2, 3])
         #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)

@@ -76,7 +76,7 @@ struct ReplicaGuardTests {
         let occupants = try NameConflictQuery.decodeResponse(answer.span.bytes, to: [Self.key], in: away.store.scope)
         let occupant = try away.store.replicas.conflictingSecret(of: Self.key, for: "home")
         #expect(occupant != nil && occupants == [occupant])
-        pending.allowOverwrite(of: occupants[0])
+        pending.allowOverwrite(of: try #require(occupant))
         if isChanged { try away.fixture.apply(.putResourcePolicy(Self.theirs, policy: "{}")) }
         let copy = try away.store.replicas.encryptedReplica(of: try home.store.replicas.decryptDelivery(pending))
         #expect(
@@ -165,12 +165,11 @@ struct ReplicaGuardFormatTests {
         return bytes
     }
 
-    private func expect(_ command: RegionCommand, endsWith parts: [[UInt8]], level: FeatureLevel = .v0_9) throws {
+    private func expect(_ command: RegionCommand, endsWith parts: [[UInt8]]) throws {
         let mutation = Mutation.fixed(.region(command))
         let end = Array(parts.joined())
         #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
         #expect(Array(mutation.encode().suffix(end.count)) == end)
-        #expect(mutation.command.level == level)
     }
 
     @Test("commands")
@@ -185,7 +184,7 @@ struct ReplicaGuardFormatTests {
             endsWith: [[31, 1, 114], digestBytes, [1]])
         try expect(
             .rejoinEndingSessions(region: "r", plan: digest, keepsHistory: true),
-            endsWith: [[46, 1, 114], digestBytes, [1]], level: .v0_13)
+            endsWith: [[46, 1, 114], digestBytes, [1]])
         try expect(.restoreReplaced(secret), endsWith: [[32], secretBytes])
         try expect(.setLevel(.v0_9, region: "r"), endsWith: [[45, 0, 8, 1, 114]])
         let row = RegionLevel(level: .v0_9).encoded

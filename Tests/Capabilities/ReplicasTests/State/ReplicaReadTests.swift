@@ -121,12 +121,10 @@ struct ReplicaReadTests {
         #expect(try days == [nil])
     }
 
-    @Test("read reports are neither stored nor proposed below level 0.7")
+    @Test("read reports are not stored below level 0.7")
     func level() throws {
         away.fixture.level = .v0_6
         try read(in: away, on: today)
         #expect(try away.fixture.rowCount("deliveries") == 0)
-        let readReport = SecretCopy<ReplicaValue>(account: StoreFixture.account, secret: .of("s"), change: .read(today))
-        #expect(Command.region(.deliver(from: away.region, session: 1, [readReport])).level == .v0_7)
     }
 }

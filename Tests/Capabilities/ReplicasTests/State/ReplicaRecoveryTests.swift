@@ -271,7 +271,6 @@ struct ReplicaRecoveryTests {
         let copyBytes: [UInt8] = [56] + positionBytes + [1, 1, 0, 0, 0, 4, 0, 3]
         #expect(Array(mutation.encode().suffix(copyBytes.count)) == copyBytes)
         #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
-        #expect(mutation.command.level == .v0_11)
 
         var origin = SecretReplication.Origin(region: "r", requestIndex: 6, isRuleReplica: true)
         (origin.orphanState, origin.position) = (.behind, position)

@@ -1,6 +1,4 @@
 import ClusterIdentity
-import MemoryLog
-import NIOPosix
 import Testing
 
 @testable import Crypto
@@ -126,36 +124,9 @@ struct RollbackTests {
         #expect(try standby.item(kind)?.currentValue == "two")
     }
 
-    @Test("is no successor if its state is from before the upgrade", .timeLimit(.minutes(1)))
-    func isRefusedWithoutTimeline() async throws {
-        let (primary, standby) = (try await TestRegion("us-east-1"), try await TestRegion("eu-west-1"))
-        standby.log.raise(to: .newest)
-        await eventually("the level has risen") { try standby.store.level() == .newest }
-        try await primary.add(standby, try await standby.token())
-        if try standby.store.replicas.timeline(ofRegion: primary.name) == nil {
-            try await standby.propose(Command(SuccessionCommand.recordTimeline(region: primary.name, .founding)))
-        }
-        let group = MultiThreadedEventLoopGroup.singleton
-        let record = try #require(try standby.store.replicas.region(primary.name))
-        let certificate = try await standby.home.runtime.connect(
-            to: primary.address, of: record, as: standby.home.credential(), on: group
-        ).certificate
-        let members = try primary.home.membership()
-        await primary.stop()
-        let arbiter = SuccessionArbiter(
-            localCluster: standby.home, group: group, region: primary.name, certificate: certificate,
-            introduction: nil, reportedMembers: members)
-        #expect(try await arbiter.judge().verdict == .refused)
-        await standby.stop()
-    }
-
     @Test("does not pass for its original when it greets over a link from before its revert", .timeLimit(.minutes(1)))
     func answersNoChallenge() async throws {
         let (primary, standby) = (try await TestRegion("us-east-1"), try await TestRegion("eu-west-1"))
-        for region in [primary, standby] {
-            region.log.raise(to: .newest)
-            await eventually("the level has risen") { try region.store.level() == .newest }
-        }
         try await primary.add(standby, try await standby.token())
         let record = try #require(try primary.store.replicas.region(standby.name))
         var greeting = GreetingRequest(
@@ -173,8 +144,8 @@ struct RollbackTests {
         try await standby.propose(.region(.setEndpoints([], region: primary.name)))
         #expect(try await !isChallengedAfterGreeting())
 
-        greeting.introduction?.timeline = ClusterTimeline.founding.forked(as: TimelineID(rawValue: 1), at: 1)
-        greeting.introduction?.claimsRegion = false
+        greeting.introduction.timeline = ClusterTimeline.founding.forked(as: TimelineID(rawValue: 1), at: 1)
+        greeting.introduction.claimsRegion = false
         #expect(try await isChallengedAfterGreeting())
         await standby.stop()
     }

@@ -43,8 +43,6 @@ struct StandbyKeyFormatTests {
         disabledKeys[0].target.isDisabled = true
         let storeDisabled = StandbyKeysCommand.storeRemoteKeys(region: "r", session: nil, disabledKeys)
         let disabledKeysHeader: [UInt8] = [42, 4, 1, 0x72, 0, 1, 2]
-        #expect(storeDisabled.level == .v0_11)
-        #expect(StandbyKeysCommand.storeRemoteKeys(region: "r", session: nil, keys).level == .v0_10)
         let cases: [(StandbyKeysCommand, [UInt8])] = [
             (.storeOutgoingReport(region: "r", Self.report), [42, 1] + region + report),
             (.storeIncomingReport(region: "r", session: 7, Self.report), [42, 2] + region + session + report),

@@ -89,13 +89,6 @@ struct StandbyReadinessTests {
         #expect(!truncated.report.isReady)
     }
 
-    @Test("a region of an older release is a warning, and stays ready")
-    func olderRelease() {
-        let report = comparison { primary, _ in primary.facts?.supportsFailoverByName = true }.report
-        #expect(report.isReady)
-        #expect(report.warnings?.map(\.code) == ["standby-old-release"])
-    }
-
     @Test(
         "only the names that can move are compared",
         arguments: [
@@ -130,7 +123,7 @@ struct StandbyReadinessTests {
             standby.facts?.certificate = ofStandby
         }
         #expect(sides.report.isReady && sides.findings.isEmpty)
-        return sides.clientWarnings.map(\.code).filter { $0 != "standby-old-release" }
+        return sides.clientWarnings.map(\.code)
     }
 
     @Test("facts that are too large lose findings, and count them")

@@ -246,7 +246,6 @@ struct StandbyRuleTests {
                 try reader.secretCopy { reader throws(DecodingFailure) in try reader.flag() }
             }
             #expect(decoded == copy)
-            #expect(copy.level == .v0_10)
         }
 
         try home.create("s", "1")

@@ -52,7 +52,7 @@ struct SuccessionFactsTests {
                 case .answer(.accepted?): isClaim && (facts.sender == .incumbent || !facts.canJudge)
                 case .answer(.superseded?): facts.sender == .predecessor && (isJudged || !isTrusted)
                 case .answer(.refused?):
-                    !isTrusted || isJudged && (facts.sender == .beforeUpgrade || facts.doesIncumbentAnswer == true)
+                    !isTrusted || isJudged && facts.doesIncumbentAnswer == true
                 case .answer(.approved?): false
                 }
             #expect(isJustified, "\(facts)")

@@ -15,6 +15,9 @@ import Threads
 /// Steps one session of the real `Outbox` between two fixtures, for tests that need an exact order of events. It
 /// carries accounts and secrets, and the channels that a test names.
 ///
+/// Unless the sender has stored the receiver's timeline, or a level with copy headers, the copies of secrets arrive
+/// without headers. Old logs have such copies, so `apply` keeps its rules for them.
+///
 /// Unchecked, because the test waits while another thread takes a step.
 final class TestDelivery: @unchecked Sendable {
     /// A batch of secrets that is on its way.
@@ -26,6 +29,7 @@ final class TestDelivery: @unchecked Sendable {
 
     let session: UInt64
     private let source: String
+    private let keepsHeaders: Bool
     private let receiver: LocalClusterContext
     private let runtime = FrozenRuntime()
     private var outbox: Outbox
@@ -35,9 +39,11 @@ final class TestDelivery: @unchecked Sendable {
         let local = FixtureLog(sender.fixture).context(channelTypes, runtime)
         let remote = FixtureLog(receiver.fixture).context(channelTypes, runtime)
         let start = try Self.wait { try await remote.beginSession(from: local.store.scope.region) }
-        outbox = try Self.wait { try await Outbox(start, to: remote.store.scope.region, at: .newest, of: local) }
+        outbox = try Self.wait { try await Outbox(start, to: remote.store.scope.region, of: local) }
         session = start.number
         source = sender.region
+        let level = try sender.store.replicas.level(ofRegion: receiver.region) ?? .v0_1
+        keepsHeaders = try level >= .v0_11 || sender.store.replicas.timeline(ofRegion: receiver.region) != nil
         self.receiver = remote
     }
 
@@ -84,11 +90,17 @@ final class TestDelivery: @unchecked Sendable {
                 emptyRounds += 1
                 continue
             }
-            if delivery.kind == .secrets { return delivery }
+            if delivery.kind == .secrets { return keepsHeaders ? delivery : try Self.withoutHeaders(delivery) }
             try await exchange(delivery)
             emptyRounds = 0
         }
         return nil
+    }
+
+    private static func withoutHeaders(_ delivery: Delivery) throws -> Delivery {
+        var copies = try [SecretCopy<SecretBytes>](decoding: delivery.batch.bytes)
+        for index in copies.indices { copies[index].header = nil }
+        return Delivery(session: delivery.session, batch: copies.encode())
     }
 
     private func exchange(_ delivery: Delivery) async throws {

@@ -40,7 +40,7 @@ struct StandbyCheckCommand: AsyncParsableCommand {
             for (index, report) in reports.enumerated() {
                 FileHandles.print(coloured: "\(index == 0 ? "" : "\n")\(report.text)")
             }
-            transport.printNotes(after: reports.flatMap { $0.items + ($0.warnings ?? []) }.map(\.advice))
+            transport.printNotes(after: reports.flatMap { $0.items + $0.warnings }.map(\.advice))
         }
         guard !reports.isEmpty, reports.allSatisfy(\.isReady) else { throw ExitCode(1) }
     }

@@ -21,13 +21,6 @@ extension AccountReplicaCommand: StateCommand {
         bytes.write(self)
     }
 
-    package var level: FeatureLevel {
-        switch self {
-        case .create, .promote, .associate, .disassociate, .recordFailure: .v0_6
-        case .copy(_, _, let copy): copy.hasExpiryOrAuthor ? .v0_9 : .v0_6
-        }
-    }
-
     /// These commands can change permissions, since a copy can change the secret's type.
     package func effects(in schema: Schema) -> CommandEffects {
         let others: [ResourceKey] =

@@ -2,16 +2,6 @@ import State
 
 /// The parts of ``StateCommand`` that ``RegionCommand`` forwards.
 extension AccountsCommand {
-    var level: FeatureLevel {
-        switch self {
-        case .share, .follow, .replaceAccount, .leave, .announceHome: .v0_5
-        case .storePart(let part, _, _): part.version == nil ? .v0_5 : .v0_11
-        case .mergeRevocations, .removeRootKey, .finishRejoin, .raiseEpoch, .setReportedHome, .takePart,
-            .discardLocalRevocations:
-            .v0_11
-        }
-    }
-
     var effects: CommandEffects {
         switch self {
         // Commits before answering, because access key lookups do not wait for a commit.

@@ -12,9 +12,6 @@ package protocol OverwriteAuthorizer: Sendable {
     /// Evaluates the requester's current permissions.
     func allows(_ requester: [UInt8], toOverwrite secret: SecretAccessAttributes) throws -> Bool
 
-    /// Whether the requester is the root of the account, which can remove any policy of its secrets.
-    func isRoot(_ requester: [UInt8], of account: AccountID) -> Bool
-
     /// Whether a secret's policy contains any Deny statement.
     func hasDeny(_ policy: String) -> Bool
 }
@@ -34,14 +31,11 @@ extension PendingDelivery {
     package var key: SecretKey { SecretKey(account: copy.account, name: copy.secret.name) }
 
     /// Allows the replica to overwrite `conflictingSecret`.
-    ///
-    /// - Parameter conflictingSecret: Nil allows overwriting any secret with that name, for a region that cannot report
-    ///   name conflicts.
-    package mutating func allowOverwrite(of conflictingSecret: SecretAccessAttributes?) {
+    package mutating func allowOverwrite(of conflictingSecret: SecretAccessAttributes) {
         requester = nil
         guard case .stored(var content) = copy.change else { return }
         content.conflictPolicy = .replace
-        content.expectedDigest = conflictingSecret?.overwriteDigest
+        content.expectedDigest = conflictingSecret.overwriteDigest
         copy.change = .stored(content)
     }
 
@@ -57,7 +51,7 @@ extension PendingDelivery {
 
 extension SecretCopy<SecretBytes> {
     /// Whether the copy is forced without having been authorized against the secret that it would replace. Such copies
-    /// come from regions below ``FeatureLevel/v0_9``.
+    /// come from requests that were stored below ``FeatureLevel/v0_9``.
     package var isUncheckedOverwrite: Bool {
         guard case .stored(let content) = change else { return false }
         return content.conflictPolicy == .replace && content.expectedDigest == nil

@@ -50,7 +50,6 @@ extension StandInCommand: StandbyStateCommand {
         }
     }
 
-    package var level: FeatureLevel { .v0_13 }
     package var requiresConfirmedTime: Bool { false }
     /// A refusal would end the delivery session, which also carries revocations.
     package var lowDiskExemption: Revocation? { if case .storeRemoteClients = self { .pairedLink } else { nil } }

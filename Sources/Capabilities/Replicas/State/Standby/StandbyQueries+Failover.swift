@@ -7,7 +7,7 @@ internal import State
 extension StandbyQueries {
     func failoverRegions(sharing account: AccountID?) throws -> [FailoverRegion] {
         try store.environment.read { txn in
-            guard let home = try store.sharedAccounts.home(in: txn), try store.level(in: txn) >= .v0_12,
+            guard let home = try store.sharedAccounts.home(in: txn),
                 try account.map({ try isShared($0, home, in: txn) }) ?? true
             else { return [] }
             return try ([home.region] + home.sharedWithRegions).compactMap { name in

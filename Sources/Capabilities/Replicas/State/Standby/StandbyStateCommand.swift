@@ -10,8 +10,6 @@ package import State
 package protocol StandbyStateCommand: StateCommand {}
 
 extension StandbyStateCommand {
-    package var level: FeatureLevel { .v0_10 }
-
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}

@@ -76,8 +76,6 @@ extension SuccessionCommand: StandbyStateCommand {
         }
     }
 
-    package var level: FeatureLevel { .v0_11 }
-
     /// Commits at once, since links read the row without waiting for a commit.
     package func effects(in schema: Schema) -> CommandEffects {
         CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)

@@ -50,7 +50,8 @@ final class TestRegion: Sendable {
 
     static var now: Timestamp { Timestamp(millisecondsSince1970: Int64(Date().timeIntervalSince1970 * 1_000)) }
 
-    init(_ name: String) async throws {
+    /// - Parameter level: Below `FeatureLevel.oldestServed`, the region stands for one that has not been upgraded.
+    init(_ name: String, level: FeatureLevel = .newest) async throws {
         self.name = name
         let quiet = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         directory = FileManager.default.temporaryDirectory.appendingPathComponent(
@@ -61,6 +62,7 @@ final class TestRegion: Sendable {
         let keyring = Keyring.forTesting(clusterID: Keyring.randomIdentifier())
         let store = try StateStore(
             environment: try Environment(environment), keyring: keyring, scope: ARNScope(region: name), schema: .tested)
+        try store.environment.write { txn in try store.setLevel(level, in: &txn) }
         log = MemoryLog(stateMachine: store, appliedIndex: 0, logger: quiet) { preconditionFailure($0) }
         leaderLog = CommandRecordingLog(log)
         let applier = log.applier
@@ -192,6 +194,12 @@ final class TestRegion: Sendable {
             String(decoding: $0, as: UTF8.self)
         }
     }
+}
+
+extension ClusterIntroduction {
+    /// That of a cluster which claims nothing.
+    static let sample = ClusterIntroduction(
+        timeline: .founding, claimsRegion: false, members: RegionMembership(), endpoints: [])
 }
 
 /// Wraps a log and records the commands proposed through it.

@@ -257,6 +257,5 @@ private struct SimulatedRuntime: RegionRuntime {
 /// Treats every caller as the account's root.
 private struct RootAuthorizer: OverwriteAuthorizer {
     func allows(_ requester: [UInt8], toOverwrite secret: SecretAccessAttributes) -> Bool { true }
-    func isRoot(_ requester: [UInt8], of account: AccountID) -> Bool { true }
     func hasDeny(_ policy: String) -> Bool { false }
 }
