@@ -7,7 +7,7 @@ package enum FormerMemberCondition: UInt8, CaseIterable, Sendable {
     case superseded = 2
     /// It belongs to a majority that serves clients.
     case serving = 3
-    /// It does not say, since it runs a release before 0.13.0 or is being repaired.
+    /// It does not say, since it runs an earlier release or is being repaired.
     case unknown = 4
 }
 

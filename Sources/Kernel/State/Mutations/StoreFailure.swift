@@ -45,7 +45,6 @@ extension StoreFailure {
         /// A second byte identifies the ``ClusterFailure``. Capabilities may use two-byte tags that start with this
         /// byte.
         case cluster = 21
-        /// From release 0.4 on.
         case accessChanged = 23
     }
 

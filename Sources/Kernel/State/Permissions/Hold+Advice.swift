@@ -26,7 +26,7 @@ extension ClusterPermissions.Hold {
                 + "restored or recovered to, with 'conclave audit export --since TIME | grep readOnly.:false'. "
                 + "Copy what it lacks, as with 'conclave secret copy' and an access key, or from a snapshot, and repeat there what was revoked here. "
                 + "Then stop this cluster."
-        // A rehearsal that stores no timeline, as below level `v0_11`, also counts as an unfinished resume.
+        // A rehearsal that stores no timeline also counts as an unfinished resume.
         case .copy, .resumeUnfinished: "In a rehearsal, nothing. If the original is gone for good: \(command)"
         case .reverted: "If this is a clone and its original still runs, stop this one. Otherwise: \(command)"
         case .clockJumped: "If that date is wrong, set the clocks of all nodes. If it is right: \(command)"

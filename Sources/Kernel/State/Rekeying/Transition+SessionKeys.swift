@@ -1,8 +1,7 @@
 import Keyring
 import LMDB
 
-/// Updates ``SessionKeys`` during a round of ``Rekeying``. Nothing changes unless an operator has requested a new key,
-/// which needs release 0.9.
+/// Updates ``SessionKeys`` during a round of ``Rekeying``. Nothing changes unless an operator has requested a new key.
 extension Transition {
     mutating func requestSessionKey(after state: Rekeying, endsSessions: Bool, in txn: inout WriteTransaction) throws {
         var keys = try store.sessionKeys(in: txn)

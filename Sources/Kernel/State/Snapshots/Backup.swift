@@ -7,8 +7,8 @@ package import Keyring
 ///     "conclave-backup-1\n" | length (4) | keyring file | snapshot
 ///
 /// The keys are wrapped, so nothing can be decrypted without the seal key of one of those nodes. The first keyring is
-/// that of the node that saved the backup. If that node knows no other seal, it writes the single-keyring format, which
-/// earlier releases can read. Thread-safe.
+/// that of the node that saved the backup. If that node knows no other seal, it writes the single-keyring format.
+/// Thread-safe.
 package struct Backup: Sendable {
     static let magic = [UInt8]("conclave-backup-1\n".utf8)
     static let multiKeyringMagic = [UInt8]("conclave-backup-2\n".utf8)

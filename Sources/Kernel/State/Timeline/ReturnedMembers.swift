@@ -43,7 +43,7 @@ package struct ReturnedMembers: Equatable, Sendable {
             switch mostUrgentCondition {
             case .serving: "The old cluster has a majority and SERVES CLIENTS beside this one."
             case .unknown:
-                "A node that runs a release before 0.13.0, or is being repaired, cannot be told of the recovery, so the old cluster may "
+                "A node that runs an earlier release, or is being repaired, cannot be told of the recovery, so the old cluster may "
                     + "SERVE CLIENTS beside this one."
             case .superseded: "The old cluster has a majority. It is superseded, and refuses clients."
             case .alone: "The old cluster has no majority, and refuses clients."
