@@ -78,7 +78,7 @@ struct PinnedLog {
             entries.append(Entry(entry: entry, hashPrefix: []))
         }
         // Skipping indexes lets the first outcomes be pruned, which some levels do only at every 64th entry.
-        let pruningIndex = (StateLimits.deduplicationWindow.span / 64 + 3) * 64
+        let pruningIndex = (StateLimits.deduplicationEntryCount / 64 + 3) * 64
         for index in [pruningIndex - 1, pruningIndex] {
             let mutation = Mutation(
                 account: StoreFixture.account, at: StoreFixture.start, keyTerm: keyring.terms.upperBound, level: level,
