@@ -5,7 +5,6 @@ internal import FoundationEssentials
 internal import Keyring
 internal import Node
 internal import Operator
-internal import Requests
 internal import State
 
 extension SnapshotCommands {

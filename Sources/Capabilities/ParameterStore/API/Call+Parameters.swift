@@ -4,7 +4,6 @@ internal import AuditRecords
 internal import KMS
 internal import Keyring
 internal import Policies
-internal import Requests
 internal import State
 
 /// Helpers shared by the Parameter Store operations.

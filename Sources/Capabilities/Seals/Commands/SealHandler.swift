@@ -3,7 +3,6 @@ internal import KMS
 internal import Keyring
 internal import Node
 internal import Operator
-internal import Requests
 internal import State
 
 internal import struct Raft.NodeID
