@@ -343,7 +343,9 @@ def test_a_replica_fails_is_retried_and_promoted(window, by_keyboard, regions, n
 
 @LONG
 def test_a_replica_in_another_account_is_shown(window, node):
-    made = json.loads(conclave("operator", "account", "create", OTHER, "--data-dir", node.data, "--format", "json").stdout)
+    made = json.loads(
+        conclave("operator", "account", "create", OTHER, "--data-dir", node.data, "--format", "json").stdout
+    )
     root = {"AccessKeyId": made["access_key_id"], "SecretAccessKey": made["secret_access_key"]}
     pair = Pair(node, root)
     window().load("secrets", pair.replica, "replication").sign_in(root).assert_text(

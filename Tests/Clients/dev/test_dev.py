@@ -48,7 +48,9 @@ def test_printed_commands_create_and_read_a_first_secret(dev: Callable[..., Dev]
     )
     # Conclave's own commands find the node, too.
     root = re.search(r"AWS_ACCESS_KEY_ID=(.*)", running.environment_file.read_text())
-    assert root and root.group(1) in running.shell(running.lines[0], f"{shlex.quote(str(executable()))} operator account list")
+    assert root and root.group(1) in running.shell(
+        running.lines[0], f"{shlex.quote(str(executable()))} operator account list"
+    )
 
     node = running.pid()
     assert running.end() == 0

@@ -111,7 +111,9 @@ def test_context_option_supplies_request_condition_keys(node, user, secret):
 
 def test_root_is_allowed_unless_its_account_is_disabled(node, secret):
     assert explain(node, f"arn:aws:iam::{ACCOUNT}:root", READ, secret["Name"])["decision"] == "allowed"
-    closed = json.loads(conclave("operator", "account", "create", "--data-dir", node.data, "--format", "json").stdout)["account"]
+    closed = json.loads(conclave("operator", "account", "create", "--data-dir", node.data, "--format", "json").stdout)[
+        "account"
+    ]
     assert conclave("operator", "account", "disable", closed, "--data-dir", node.data).returncode == 0
     answer = explain(node, f"arn:aws:iam::{closed}:root", "secretsmanager:ListSecrets", "*")
     assert (

@@ -120,7 +120,11 @@ class Federation:
         return self.run_json(*self.allow_arguments(*options))
 
     def list_entries(self) -> list[dict]:
-        return [one for one in self.run_json("operator", "provider", "list")["providers"] if one["issuer"] == self.issuer.url]
+        return [
+            one
+            for one in self.run_json("operator", "provider", "list")["providers"]
+            if one["issuer"] == self.issuer.url
+        ]
 
     def assume(self, token: str, node: int = 0) -> str:
         """Calls AssumeRoleWithWebIdentity once, without retries. Returns ACCEPTED or the error code."""

@@ -27,7 +27,9 @@ OWNER_ONLY = policy((OTHER, "kms:*"))
 
 
 def other_root(node: Node) -> dict:
-    made = json.loads(conclave("operator", "account", "create", OTHER, "--data-dir", node.data, "--format", "json").stdout)
+    made = json.loads(
+        conclave("operator", "account", "create", OTHER, "--data-dir", node.data, "--format", "json").stdout
+    )
     return {"AccessKeyId": made["access_key_id"], "SecretAccessKey": made["secret_access_key"]}
 
 

@@ -364,7 +364,9 @@ def test_fenced_parameters_do_not_keep_others_from_expiring(standby: Regions) ->
 @LONG
 def test_the_primary_of_a_cross_account_pair_stays(standby: Regions) -> None:
     home = standby.home
-    key = json.loads(conclave("operator", "account", "create", OTHER, "--data-dir", home.data, "--format", "json").stdout)
+    key = json.loads(
+        conclave("operator", "account", "create", OTHER, "--data-dir", home.data, "--format", "json").stdout
+    )
     pair = Pair(home, {"AccessKeyId": key["access_key_id"], "SecretAccessKey": key["secret_access_key"]})
     pair.associate()
     pair.wait_for_status("InSync")

@@ -60,7 +60,9 @@ def new_reader(node: Node) -> dict:
 
 
 def new_account(node: Node, number: str) -> dict:
-    made = json.loads(conclave("operator", "account", "create", number, "--data-dir", node.data, "--format", "json").stdout)
+    made = json.loads(
+        conclave("operator", "account", "create", number, "--data-dir", node.data, "--format", "json").stdout
+    )
     return {"AccessKeyId": made["access_key_id"], "SecretAccessKey": made["secret_access_key"]}
 
 
@@ -85,7 +87,9 @@ def test_access_key_works_in_replica_regions_until_deleted(regions, name, value)
         # The third region's root key has the same ID as the home region's but a different secret. It still works.
         with pytest.raises(ClientError, match=f"InvalidInput.*home region, {HOME}"):
             node.client(service="iam").create_user(UserName="x")
-    assert f"region {HOME} is home" in refusal(conclave("operator", "account", "disable", ACCOUNT, "--data-dir", regions.away.data))
+    assert f"region {HOME} is home" in refusal(
+        conclave("operator", "account", "disable", ACCOUNT, "--data-dir", regions.away.data)
+    )
     assert not files_containing(key["SecretAccessKey"].encode(), regions.directory)
     regions.home.client(service="iam").delete_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"])
     for node in regions.nodes:

@@ -211,7 +211,9 @@ def test_mistyped_issuer_or_name_ends_no_session(first_node, provider):
     ]:
         with pytest.raises(AssertionError, match=f"{words}.*--force"):
             enable(first_node, provider, "--issuer", issuer)
-    assert [one["issuer"] for one in admin_json(first_node, "operator", "provider", "list")[0]["providers"]] == [provider.url]
+    assert [one["issuer"] for one in admin_json(first_node, "operator", "provider", "list")[0]["providers"]] == [
+        provider.url
+    ]
     typo = email.replace("example", "exmple")
     assert admin_json(first_node, "sign-in", "end", typo) == [
         {"ended_sessions": 0, "other_regions": [], "people": [], "similar_names": [email]}
