@@ -33,8 +33,6 @@ package struct NameModel: Model {
     package var initial: State { .absent }
 
     package func step(_ state: State, _ input: Input, _ output: Output?) -> State? {
-        // It goes later than it was to. The first release refused this, and a cluster may have come from there within the history.
-        if case (.delete, .deleted) = (input, state) { return state }
         let (next, truth) = execute(input, state)
         return output == nil || output == truth ? next : nil
     }
@@ -45,7 +43,8 @@ package struct NameModel: Model {
         case (.create(let token), .absent): (.live(token: token), .done)
         // The same creation again.
         case (.create(let token), .live(let own)) where token == own: (state, .done)
-        case (.delete, .live(let token)): (.deleted(token: token), .done)
+        // A second deletion moves the date.
+        case (.delete, .live(let token)), (.delete, .deleted(let token)): (.deleted(token: token), .done)
         case (.restore, .deleted(let token)): (.live(token: token), .done)
         // It needs no restoring, which is a success.
         case (.restore, .live): (state, .done)

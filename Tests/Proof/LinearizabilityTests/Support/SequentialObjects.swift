@@ -84,7 +84,7 @@ struct Name: SequentialObject {
             if token != nil { return .refused }
             token = new
         case .delete:
-            if token == nil || isDeleted { return .refused }
+            if token == nil { return .refused }
             isDeleted = true
         case .restore:
             if token == nil { return .refused }
