@@ -147,7 +147,7 @@ def test_ci_counts_both_runs(checkout: Path, failures: int) -> None:
         ("quick", "branch", "kernel --clients", "optimized"),
         ("quick", "branch", "--deploy", "optimized"),
         ("quick", "branch", "--kubernetes", "optimized"),
-        ("quick", "branch", "--compatibility", "optimized"),
+        ("quick", "branch", "--compatibility", "quick"),
     ],
 )
 def test_a_run_builds_and_tests_one_executable(
