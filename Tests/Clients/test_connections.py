@@ -154,6 +154,7 @@ def test_hundreds_of_connections_at_once(node, secret, value):
             connection.close()
 
 
+@LONG
 def test_sixteen_writers_and_readers_at_once(node, sm):
     """Each thread sees its own writes at once, on one secret each."""
     failures = []
@@ -218,6 +219,7 @@ def test_a_token_used_by_many_at_once_makes_one_version(node, sm, secret):
     assert set(sm.describe_secret(SecretId=secret["Name"])["VersionIdsToStages"]) == {secret["VersionId"], token}
 
 
+@LONG
 @LISTS_OPEN_FILES
 def test_file_descriptors_are_given_back(node):
     def descriptors():

@@ -73,6 +73,7 @@ def test_nodes_that_restart_at_other_addresses_come_back(cluster, count):
         node.wait_until_serving()
 
 
+@LONG
 def test_a_leader_that_restarts_at_another_address_comes_back(cluster):
     leader = cluster.leader()
     leader.kill()
@@ -81,6 +82,7 @@ def test_a_leader_that_restarts_at_another_address_comes_back(cluster):
     wait_until_known(cluster)
 
 
+@LONG
 def test_a_node_joins_a_first_node_that_is_not_where_init_was_told(tmp_path):
     """At once, and itself at ports that the system chooses."""
     told, true = (f"127.0.0.1:{port}" for port in free_ports(2))
@@ -151,6 +153,7 @@ def test_a_node_that_was_away_follows_a_leader_that_is_new_to_it(cluster):
     cluster.wait_until_healthy()
 
 
+@LONG
 def test_a_node_that_shall_take_its_own_place_stays(cluster):
     number = cluster.number(cluster.nodes[-1])
     with pytest.raises(Refused, match="its own place"):
@@ -228,6 +231,7 @@ def test_a_node_that_was_removed_while_it_was_away_ends_with_a_sentence(cluster)
 # ---------------------------------------------------------------- status
 
 
+@LONG
 def test_status_says_how_the_cluster_stands(cluster):
     """0 healthy, 1 something amiss, 2 no majority; and at no time two leaders."""
     first, (second, last) = cluster.leader_and_others()
@@ -250,6 +254,7 @@ def test_status_says_how_the_cluster_stands(cluster):
     cluster.wait_until_healthy()
 
 
+@LONG
 def test_a_node_can_be_asked_to_remove_itself(cluster):
     node = cluster.nodes[0]
     done = conclave(node, "cluster", "remove", "--data-dir", str(node.data), "--node", str(cluster.number(node)))

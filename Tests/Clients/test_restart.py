@@ -229,6 +229,7 @@ def test_a_write_token_is_remembered_over_a_restart(own_node):
     assert (other.status, other.code) == (400, "ResourceExistsException")
 
 
+@LONG
 def test_a_page_token_is_good_after_a_restart(own_node):
     client = own_node.client()
     for name in "abcd":

@@ -210,6 +210,7 @@ def test_a_snapshot_is_sent_through_a_pipe(own_node, tmp_path, monkeypatch, stdo
     assert_restores(done.stdout, done.stderr, own_node, tmp_path)
 
 
+@LONG
 def test_a_snapshot_goes_into_the_file_that_the_shell_opened(own_node, tmp_path, stdout):
     with open(tmp_path / "backup", "wb") as opened:
         done = save_to(own_node, stdout, opened.fileno())
@@ -218,6 +219,7 @@ def test_a_snapshot_goes_into_the_file_that_the_shell_opened(own_node, tmp_path,
     assert_restores((tmp_path / "backup").read_bytes(), done.stderr, own_node, tmp_path)
 
 
+@LONG
 def test_a_named_pipe_is_written_to_and_stays(own_node, tmp_path):
     pipe, received = tmp_path / "pipe", []
     os.mkfifo(pipe)
@@ -263,6 +265,7 @@ def test_what_cannot_be_read_twice_is_no_snapshot_to_restore(make_node, tmp_path
 # ---------------------------------------------------------------- what a refusal leaves
 
 
+@LONG
 def test_a_volume_that_was_made_by_hand_takes_a_restore(snapshot, tmp_path):
     file, seal_key = snapshot
     volume = tmp_path / "volume"
@@ -274,6 +277,7 @@ def test_a_volume_that_was_made_by_hand_takes_a_restore(snapshot, tmp_path):
     assert stat.S_IMODE(volume.stat().st_mode) == 0o700
 
 
+@LONG
 def test_a_refused_restore_leaves_no_trace(snapshot, tmp_path):
     """Whatever is wrong, mending it is enough."""
     file, seal_key = snapshot

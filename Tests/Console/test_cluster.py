@@ -120,6 +120,7 @@ def test_backup_lag_and_restorable_ranges(window, tmp_path, request):
     console.assert_text("Only snapshots are saved")
 
 
+@LONG
 def test_standby_card_shows_what_a_takeover_would_lose(window, tmp_path, request):
     regions = Regions(tmp_path)
     request.addfinalizer(regions.end)

@@ -32,6 +32,7 @@ def listed_warnings(node, name):
     return " ".join(warning for row in rows if row["Name"] == name for warning in row.get("Warnings", []))
 
 
+@LONG
 @pytest.mark.parametrize("order", [1, -1])
 def test_approval_under_a_wider_grant_is_reported_in_either_order(node, team, order):
     folder = new_folder(node, "key")
@@ -78,6 +79,7 @@ def test_name_that_matches_nobody_is_reported(own_node, provider):
     assert "part of the name" in listed_warnings(own_node, "ops ")
 
 
+@LONG
 def test_each_named_person_and_team_can_approve(node, provider, team):
     secret = f"{new_folder(node, 'db')}/db"
     by_address, by_subject, member = (

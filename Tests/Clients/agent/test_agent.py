@@ -83,6 +83,7 @@ def test_agent_assumes_a_role_with_a_users_access_key(start_agent, fake_cluster,
     )
 
 
+@LONG
 def test_agent_works_as_a_credential_process(fake_cluster, pod, tmp_path):
     """With `credential_process`, no agent keeps running, and the token is read again on each call."""
     fake_cluster.values["x", "AWSCURRENT"] = {"SecretString": "v4lue"}

@@ -16,6 +16,7 @@ from support.waiting import wait_for
 pytestmark = [pytest.mark.about("agent"), pytest.mark.usefixtures("sample_secrets")]
 
 
+@LONG
 @pytest.mark.parametrize("end", [signal.SIGTERM, signal.SIGKILL])
 def test_pending_reload_survives_an_agent_restart(start_agent, pod, fake_cluster, tmp_path, end):
     app = tmp_path / "app"

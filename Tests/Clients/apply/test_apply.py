@@ -83,6 +83,7 @@ def test_the_guide_works_as_printed(own_node, provider, secrets, tmp_path, monke
     apply(own_node, *check, "--only-grants")
 
 
+@LONG
 def test_grants_take_effect_are_audited_once_and_are_pruned(node, provider, write):
     folder = new_folder(node, "db")
     team = new_name("team")

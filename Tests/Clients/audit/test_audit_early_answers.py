@@ -103,6 +103,7 @@ def assert_recorded_once(writes, found):
         assert record["requestParameters"] and "errorCode" not in record
 
 
+@LONG
 @pytest.mark.parametrize("size", [1, pytest.param(3, marks=LONG)])
 def test_first_search_after_a_crash_finds_each_answered_write_once(cluster, trigger, size):
     writes = write_secret_and_parameter(hang_trail_of_last_node(cluster.start(size), trigger))

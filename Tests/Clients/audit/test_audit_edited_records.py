@@ -154,6 +154,7 @@ def assert_answers_are_incomplete(trail):
     assert lookup_events(trail.source, "Username", TRUE_NAME) == ([], [1])
 
 
+@LONG
 def test_results_are_incomplete_without_an_intact_copy(trail):
     forge(*copy_folders(trail.cluster, trail.source), "edited-read")
     assert_answers_are_incomplete(trail)

@@ -69,6 +69,7 @@ def overwrite(file, content):
         opened.write(content)
 
 
+@LONG
 def test_verify_reports_the_first_modified_record(audited_node):
     list_secrets_status(audited_node.start(), 20)
     [file] = (audited_node.data / "audit").glob("*.records")
@@ -263,6 +264,7 @@ def test_leader_that_cannot_audit_steps_down_and_its_loss_is_reported(tmp_path):
         cluster.end()
 
 
+@LONG
 def test_on_failure_continue_counts_missed_records(audited_node):
     audited_node.start(options=["--audit-on-failure", "continue"])
     before_failure = moment()

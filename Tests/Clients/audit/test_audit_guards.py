@@ -28,6 +28,7 @@ def audited_node(make_node):
     return make_node(options=AUDITED, log_level="info")
 
 
+@LONG
 @pytest.mark.parametrize("place", [2, *long_cases(40, -5, -1)], ids=["length", "text", "link", "end"])
 def test_records_after_a_corrupt_byte_survive_a_restart(audited_node, place):
     client = audited_node.start().client()
@@ -94,6 +95,7 @@ def test_records_are_resent_if_the_syslog_proxy_has_no_backend(audited_node, tmp
         wait_for(lambda: any(record["conclave"]["record"] == 1 for record in receiver.logged), 60, "the first record")
 
 
+@LONG
 def test_padded_policy_is_recorded_without_its_padding(audited_node):
     iam = audited_node.start().client(service="iam")
     iam.create_user(UserName="padded")
@@ -112,6 +114,7 @@ def test_padded_policy_is_recorded_without_its_padding(audited_node):
     assert [json.loads(text) for text in recorded] == [json.loads(document)] * 2 and max(map(len, recorded)) < 200
 
 
+@LONG
 def test_maximum_size_tags_are_recorded(audited_node):
     tags = [{"Key": f"{number:02}" + "\u6f22" * 126, "Value": "\u5b57" * 256} for number in range(50)]
     audited_node.start().client().create_secret(Name="tagged", Tags=tags)

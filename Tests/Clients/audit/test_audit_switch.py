@@ -81,6 +81,7 @@ def test_first_call_to_each_node_is_audited(cluster):
     assert not findings_with_code(cluster.nodes[0], "audit-off")
 
 
+@LONG
 def test_switch_applies_to_all_nodes_and_is_audited(cluster):
     first, second, _ = cluster.nodes
     before = [read(node) for node in cluster.nodes]
@@ -235,6 +236,7 @@ def test_cluster_from_an_earlier_release_stays_unaudited_until_switched_on(tmp_p
     wait_for_no_finding(node, "audit-off")
 
 
+@LONG
 def test_switching_off_survives_a_restart_and_deletes_nothing(make_node):
     node = make_node(options=WATCHED).start()
     switch(node, "off")

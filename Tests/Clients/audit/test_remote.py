@@ -232,6 +232,7 @@ def test_denials_can_be_explained_over_the_api(deployment):
     assert "REFUSED" in done.stdout and done.stdout == run_local(deployment.node, *command).stdout
 
 
+@LONG
 def test_expensive_queries_of_one_caller_are_queued_not_rejected(deployment):
     node = deployment.node
     greedy = user(deployment.node, "conclave:*")

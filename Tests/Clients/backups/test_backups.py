@@ -159,6 +159,7 @@ def test_schedule_that_never_succeeded_raises_a_critical_finding(
     wait_for(lambda: snapshots(tmp_path / "later"), 30, "a snapshot")
 
 
+@LONG
 def test_read_only_directory_fails_the_snapshot(make_node: Callable[..., Node], tmp_path: Path) -> None:
     with mounted(tmp_path / "disk", "-t", "tmpfs", "-o", "ro", "tmpfs") as disk:
         node = start_with_directory(make_node(), disk)

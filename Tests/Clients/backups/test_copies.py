@@ -145,6 +145,7 @@ def test_old_snapshot_and_seal_key_cannot_forge_sessions_after_end_sessions(snap
         production.start(same_port=True)
 
 
+@LONG
 def test_old_session_key_accepts_only_sessions_it_could_have_signed(make_node, save):
     node = make_node(options=["--audit", "true"]).start()
     iam = node.client(service="iam")
@@ -207,6 +208,7 @@ def test_ended_sessions_are_rejected_by_restarted_and_new_nodes(tmp_path):
 # -- rotations
 
 
+@LONG
 def test_every_message_of_a_copy_gives_the_same_advice(make_node, save, tmp_path):
     options = ["--short-schedules", "true", "--snapshot-directory", str(tmp_path / "backup")]
     (tmp_path / "backup").mkdir()

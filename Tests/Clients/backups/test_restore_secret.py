@@ -70,6 +70,7 @@ def test_deleted_secret_is_restored_completely(own_node: Node, snapshot: Path) -
     assert not list(own_node.data.glob("scratch*"))
 
 
+@LONG
 def test_existing_secret_can_be_restored_only_under_another_name(own_node: Node, snapshot: Path) -> None:
     client = own_node.client()
     before = visible_state(client, "db")

@@ -34,6 +34,7 @@ def archived_records(store: Store, bucket: str) -> list[dict]:
     ]
 
 
+@LONG
 def test_archive_gets_every_record_across_an_outage_and_a_shutdown(
     make_node: Callable[..., Node], s3_store: Store, s3_proxy: S3Proxy
 ) -> None:
@@ -219,6 +220,7 @@ FILTERS = [
 ]
 
 
+@LONG
 @pytest.mark.parametrize(
     "filters", [pytest.param([], id="few filters"), pytest.param(FILTERS, id="all filters", marks=LONG)]
 )
@@ -321,6 +323,7 @@ def test_search_reads_only_the_days_that_it_needs(archive: Archive, s3_proxy: S3
     assert "cannot see whether later records or whole nodes are missing" in done.stdout
 
 
+@LONG
 def test_missing_altered_and_foreign_objects_are_named(archive: Archive) -> None:
     expected = {}
 

@@ -222,6 +222,7 @@ def test_a_completion_that_fails_after_status_200_is_retried(saver: Saver, reply
     assert new == saver.list_with_cli()[-1] and not replies
 
 
+@LONG
 @pytest.mark.parametrize(
     "status, code",
     [

@@ -77,6 +77,7 @@ def save_and_archive(node: Node, store: Store, bucket: str, options: list[str], 
     assert store.keys(bucket, "snapshots/changes/") and store.keys(bucket, "trail/")
 
 
+@LONG
 @pytest.mark.parametrize(
     "options, required",
     [
@@ -144,6 +145,7 @@ def test_virtual_addressing_names_the_bucket_in_the_host(
     )
 
 
+@LONG
 def test_a_refusal_names_the_setting_that_the_store_requires(s3_proxy: S3Proxy) -> None:
     denial = (
         f"User: {ROLE}/{'session' * 9} is not authorized to perform: s3:PutObject on "
@@ -169,6 +171,7 @@ def test_a_refusal_names_the_setting_that_the_store_requires(s3_proxy: S3Proxy) 
         assert message in output and advice in output
 
 
+@LONG
 def test_snapshot_commands_report_the_cause_of_s3_errors(s3_store: Store, s3_proxy: S3Proxy, tmp_path: Path) -> None:
     bucket = s3_store.new_bucket()
     key = tmp_path / "seal.key"
@@ -216,6 +219,7 @@ def test_snapshot_commands_report_the_cause_of_s3_errors(s3_store: Store, s3_pro
         assert reason in message and "\x1b" not in message
 
 
+@LONG
 def test_check_rejects_invalid_s3_settings(s3_proxy: S3Proxy, tmp_path: Path) -> None:
     url = ["--snapshot-url", "s3://bucket"]
     for options, reason in [

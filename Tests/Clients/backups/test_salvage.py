@@ -87,6 +87,7 @@ def losses_about(losses, part):
     return [text for subject, text in losses.items() if part in subject]
 
 
+@LONG
 def test_salvage_corrects_a_flipped_bit_and_replays_the_log(original_node, copy, salvage):
     copy.start()
     assert "stop it first" in refusal(

@@ -13,7 +13,7 @@ from support.admin import admin_output
 from support.audit import records
 from support.functions import Invocation, register, user_clients
 from support.identities import client_with_credentials, document
-from support.marks import LONG
+from support.marks import IS_LONG, LONG
 from support.node import MARKER, Node, new_value
 from support.operator import conclave, refusal
 from support.undo import POLICY, TAGS, moment, parameter_value, put, secret_value, undo, undo_arguments, undo_at_prompt
@@ -23,10 +23,11 @@ pytestmark = pytest.mark.about("backups")
 
 
 @LONG
-def test_one_command_undoes_a_script_that_damaged_200_secrets_and_200_parameters(backed_up: Node) -> None:
+def test_one_command_undoes_a_script_that_damaged_many_secrets_and_parameters(backed_up: Node) -> None:
+    count = 200 if IS_LONG else 60
     sm = backed_up.client()
     ssm = backed_up.client(service="ssm")
-    values = {f"app/{number}": new_value() for number in range(200)}
+    values = {f"app/{number}": new_value() for number in range(count)}
     arns = {}
     for name, value in values.items():
         arns[name] = sm.create_secret(Name=name, SecretString=value, Tags=TAGS)["ARN"]
@@ -34,27 +35,28 @@ def test_one_command_undoes_a_script_that_damaged_200_secrets_and_200_parameters
         put(ssm, f"/{name}", value, Tags=TAGS)
     since = moment()
     names = list(values)
-    for name in names[:100] * 2:
+    for name in names[: count // 2] * 2:
         sm.put_secret_value(SecretId=name, SecretString="bad")
         put(ssm, f"/{name}", "bad")
-    for name in names[100:]:
+    for name in names[count // 2 :]:
         sm.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
         ssm.delete_parameter(Name=f"/{name}")
     damaged_at = moment()
 
     unconfirmed = conclave(*undo_arguments(backed_up, since))
     assert unconfirmed.returncode == 1 and "--yes" in unconfirmed.stderr
-    assert "200 to revert, 200 to recreate, 0 left alone" in unconfirmed.stdout and MARKER not in unconfirmed.stdout
-    assert len(undo(backed_up, since, "--dry-run")) == 400 and secret_value(backed_up, "app/0") == "bad"
+    assert f"{count} to revert, {count} to recreate, 0 left alone" in unconfirmed.stdout
+    assert MARKER not in unconfirmed.stdout
+    assert len(undo(backed_up, since, "--dry-run")) == 2 * count and secret_value(backed_up, "app/0") == "bad"
 
-    assert [item["result"] for item in undo(backed_up, since).values()] == ["done"] * 400
+    assert [item["result"] for item in undo(backed_up, since).values()] == ["done"] * 2 * count
     for name, value in values.items():
         assert secret_value(backed_up, arns[name]) == value == parameter_value(backed_up, f"/{name}")
         assert sm.get_resource_policy(SecretId=name)["ResourcePolicy"] == POLICY
         assert sm.describe_secret(SecretId=name)["Tags"] == TAGS
         assert ssm.list_tags_for_resource(ResourceType="Parameter", ResourceId=f"/{name}")["TagList"] == TAGS
     trail = json.dumps(records(backed_up, "--action", "UndoChange"))
-    assert arns["app/0"] in trail and ":parameter/app/199" in trail and f"uid:{os.getuid()}" in trail
+    assert arns["app/0"] in trail and f":parameter/{names[-1]}" in trail and f"uid:{os.getuid()}" in trail
     assert undo(backed_up, since) == {}
 
     assert {item["action"] for item in undo(backed_up, damaged_at, "--prefix", "app/0").values()} == {"revert"}

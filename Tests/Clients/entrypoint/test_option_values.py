@@ -195,6 +195,7 @@ def test_repeated_audit_filters_add_up(backed_up):
     assert ["b/x" in output(backed_up, "secret", "usage", text) for text in ("b/", "b/*")] == [False, True]
 
 
+@LONG
 def test_both_spellings_of_a_folder_select_the_same_names(own_node):
     create_items(own_node)
     for words, expected in (

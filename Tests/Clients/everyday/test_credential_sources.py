@@ -65,6 +65,7 @@ def process_setting(pod):
     )
 
 
+@LONG
 def test_agent_serves_as_the_container_endpoint(home, start_agent, pod):
     agent = start_agent(pod)
     lines = agent.lines
@@ -82,6 +83,7 @@ def test_agent_serves_as_the_container_endpoint(home, start_agent, pod):
     assert "may name itself" in home.refusal("agent", "--token-file", str(home.folder / "t"), **lines)
 
 
+@LONG
 def test_credential_process_ranks_below_keys_and_above_the_container_endpoint(
     home, process_setting, fake_cluster, start_agent, pod
 ):
@@ -95,6 +97,7 @@ def test_credential_process_ranks_below_keys_and_above_the_container_endpoint(
     assert home.output(**lines) == "v4lue" and fake_cluster.sessions == 2
 
 
+@LONG
 def test_profile_with_credential_process_selects_the_cluster(home, process_setting, fake_cluster):
     settings = {name.removeprefix("AWS_").lower(): home.environment.pop(name) for name in fake_cluster.environment}
     flags = "".join(f" --{name.replace('_', '-')} {value}" for name, value in settings.items())
@@ -106,6 +109,7 @@ def test_profile_with_credential_process_selects_the_cluster(home, process_setti
     assert home.output("secret", "get", "x", "--profile", "app") == "v4lue"
 
 
+@LONG
 def test_credential_process_renews_credentials_under_run_restart(home, process_setting, fake_cluster):
     fake_cluster.lifetime = 30
     home.write("config", "[default]\n" + process_setting)
@@ -161,6 +165,7 @@ def test_invalid_profile_gets_a_one_line_error(home, line, sentence):
     assert sentence in home.refusal()
 
 
+@LONG
 def test_missing_home_and_credentials_get_a_one_line_error(home):
     assert "HOME is not set" in home.refusal(HOME="")
     assert "HOME is not set" in home.refusal("agent", "credentials", HOME="")

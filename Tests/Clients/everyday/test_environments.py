@@ -122,6 +122,7 @@ def test_what_the_caller_may_not_read_is_never_missing_equal_or_left_out(node, c
     assert diff(reader, left, right) == (2, dict.fromkeys(values, "unreadable from"))
 
 
+@LONG
 def test_correct_use_leaves_no_denial_in_the_audit_trail(node, cli, sm):
     source, target = make_folder(sm, {"A": "1", "B": {"k": "1"}}), new_name() + "/"
     grantee, write_only = granted_user(node, read=source, write=target), user(node, "secretsmanager:PutSecretValue")
@@ -142,6 +143,7 @@ def test_correct_use_leaves_no_denial_in_the_audit_trail(node, cli, sm):
         assert [record["eventName"] for record in trail if "AccessDenied" in record.get("errorCode", "")] == []
 
 
+@LONG
 def test_copy_creates_what_is_missing_and_overwrites_only_on_request(node, cli, sm, value):
     values = {"new/text": value, "binary": b"\xff\0", "same": "x", "changed": '{"a": 1, "b": 2}', "unset": "x"}
     source = make_folder(sm, values)

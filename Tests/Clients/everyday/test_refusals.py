@@ -126,6 +126,7 @@ def test_every_refusal_starts_with_what_to_do(node, files):
     assert not problems, "\n".join(problems)
 
 
+@LONG
 def test_refusal_is_one_line_in_a_pipe_and_sets_the_command_apart_in_a_terminal(node, provider):
     scene = OnRequest(node, provider)
     start = f"Error: You may not read {scene.db}. Request it:"
@@ -180,6 +181,7 @@ def test_export_refuses_once(node):
     assert error.startswith("Error: You may not read ") and error.count(DENIED) == 1 and "nothing was written" in error
 
 
+@LONG
 def test_causes_stay_apart(node):
     iam = node.client(service="iam")
     name = new_name("locked")

@@ -57,6 +57,7 @@ def exportable(cli, sm, values, *options):
     return cli("export", make_folder(sm, {"kept": kept}) + "kept", *options), kept
 
 
+@LONG
 @pytest.mark.parametrize("seed", [1, *long_cases(2, 3, 4)])
 def test_json_keeps_any_value(node, cli, sm, tmp_path, seed):
     generator = random.Random(seed)

@@ -248,6 +248,7 @@ def test_revoke_reports_policies_it_is_not_allowed_to_check(node: Node, folder: 
     )
 
 
+@LONG
 def test_bad_input_changes_nothing(node: Node) -> None:
     holder = Grantee(node, "role")
     for pattern, words in (

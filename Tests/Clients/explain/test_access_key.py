@@ -159,6 +159,7 @@ def test_the_profile_for_an_sdk_works_as_advised(node, user, secret, value, tmp_
     assert terminal.run(f"CONCLAVE_PROFILE=conclave-{user} conclave secret get {secret['Name']}").strip() == value
 
 
+@LONG
 def test_list_shows_age_and_last_use_and_calls_no_key_unused(own_node):
     used, revoked = (create_token(own_node, user="shop") for _ in range(2))
     used_id, revoked_id = (Token.parse(text).key_id for text in (used, revoked))
@@ -207,6 +208,7 @@ def test_revoke_ends_the_key_and_its_sessions(node, user, secret):
     assert done.returncode == 1 and f"if its key {token.key_id} was revoked" in " ".join(done.stderr.split())
 
 
+@LONG
 def test_revoke_takes_a_leaked_token_and_never_calls_its_address(node, own_node, iam, user):
     token = Token.parse(create_token(node, user=user))
     done = revoke_input(node, f'level=debug env="CONCLAVE_APP_TOKEN={token.text[:60]}..."\n')

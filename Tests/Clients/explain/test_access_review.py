@@ -335,6 +335,7 @@ def test_a_secret_named_like_a_folder_keeps_its_answer(node):
     assert len(report(as_root(node), *WHO_CAN, f"{folder}/*")["resources"]) == 2
 
 
+@LONG
 def test_no_cell_starts_a_formula(node, provider):
     folder = "=" + new_name("folder")
     texts = ["=1+1", " +1", "-1", "@SUM(A1)", '"=1', "a,=1", 'a;" =1', "\t=1", "a\n=1", "＝1", 'say "hi", ok']

@@ -12,6 +12,7 @@ import pytest
 from support.grants import DENIED, Person, access, call, new_folder, put_grant
 from support.identities import document
 from support.keys import make_key, outcome
+from support.marks import LONG
 from support.node import new_name, new_value
 from support.review import as_root, report
 
@@ -53,6 +54,7 @@ def apply(node, tmp_path, *grants):
     return as_root(node)("apply", tmp_path / "file", "--yes", "--prune")
 
 
+@LONG
 def test_one_grant_gives_all_three_answers_until_it_is_revoked(node, provider):
     folder, team = new_folder(node, "db"), new_name("team")
     node.client(service="ssm").put_parameter(Name=f"/{folder}/key", Value="x", Type="SecureString")

@@ -142,6 +142,7 @@ def test_a_missing_claim_is_named_without_advice_on_the_provider(node, job_issue
     assert "Missing a required claim: iat" in error and "add that claim" in error and "provider allow" not in error
 
 
+@LONG
 def test_a_pinned_id_stays(node, job_issuer):
     repository = Repository(node, job_issuer)
     assert "--repository-id" in repository.granted["warnings"][0]

@@ -10,7 +10,7 @@ from support.explain import READ, explain, run_explain
 from support.functions import policy, register
 from support.identities import client_with_credentials
 from support.keys import allow_statement, make_key, new_account_root, outcome, user
-from support.marks import long_cases
+from support.marks import LONG, long_cases
 from support.node import ACCOUNT, new_name
 from support.operator import refusal
 
@@ -137,11 +137,13 @@ def scenario(node):
     return Scenario(node)
 
 
+@LONG
 @pytest.mark.parametrize("caller", [0, 1], ids=["user", "session"])
 def test_explain_agrees_when_everything_is_allowed(scenario, caller):
     assert scenario.differences(list(scenario.callers)[caller], statement("Allow", "*")) == []
 
 
+@LONG
 def test_explain_agrees_on_conditional_permissions(scenario):
     facts = [
         fact
@@ -156,6 +158,7 @@ def test_explain_agrees_on_conditional_permissions(scenario):
     )
 
 
+@LONG
 def test_explain_agrees_when_a_second_required_permission_is_denied(scenario):
     denials = (
         statement("Deny", [READ, "secretsmanager:PutResourcePolicy"]),

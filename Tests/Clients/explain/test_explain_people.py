@@ -42,6 +42,7 @@ def last_denied(node, person, *more):
     return wait_for(refusals, 30, "the audit record")[0]["answer"]
 
 
+@LONG
 @pytest.mark.parametrize("role", [ROLE, pytest.param("developers", marks=LONG)])
 def test_past_refusal_is_decided_with_the_persons_teams(node, provider, team, role):
     if role != ROLE:
@@ -162,6 +163,7 @@ def test_list_shows_every_allow_of_the_shared_role(node, team):
     assert {"inline", "managed"} <= {row["policy_name"] for row in rows if row.get("allows")}
 
 
+@LONG
 def test_list_shows_kms_grants_to_the_shared_role(node, team):
     kms, key = node.client(service="kms"), create_key(node)
     kms.create_grant(KeyId=key, GranteePrincipal=user(node).arn, Operations=["Encrypt"])

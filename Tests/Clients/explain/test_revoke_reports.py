@@ -32,6 +32,7 @@ def revoke_again(node, *options):
     return json.loads(access(node, "revoke", *options, "--format", "json").stdout)
 
 
+@LONG
 def test_repository_s_role_stays_for_its_policy_to_sign(node):
     iam = node.client(service="iam")
     options = ("--gitlab", "acme/shop", "--branch", "main", "--read", "prod/shop/*")

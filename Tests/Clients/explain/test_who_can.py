@@ -243,6 +243,7 @@ def test_role_is_listed_with_the_principals_that_may_assume_it(node):
     assert outcome(client_with_credentials(node, session["Credentials"]).get_secret_value, SecretId=arn) == "ok"
 
 
+@LONG
 def test_kms_key_limits_who_can_read_values(node):
     other = new_account_root(node)
     kms = node.client(service="kms")
@@ -307,6 +308,7 @@ def test_caller_learns_nothing_about_other_accounts_or_hidden_secrets(node):
     )
 
 
+@LONG
 def test_parameter_readers_include_parent_paths_old_versions_and_direct_decryption(node):
     ssm, top = node.client(service="ssm"), "/" + new_name("p")
     path = f"{top}/app/db"

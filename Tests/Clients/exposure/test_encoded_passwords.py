@@ -17,7 +17,7 @@ from urllib.parse import quote
 import pytest
 
 from support.exposure import administrator, known, matches
-from support.marks import long_cases
+from support.marks import LONG, long_cases
 from support.node import new_name
 
 pytestmark = pytest.mark.about("exposure")
@@ -55,6 +55,7 @@ def new_wrapper(draw: random.Random, encoding: str) -> Callable[[str], str]:
     return lambda password: ENCODINGS[encoding](inner(text.format(password=password, **details)))
 
 
+@LONG
 @pytest.mark.parametrize("seed", [1, *long_cases(2, 3, 4)])
 def test_password_is_named_until_it_is_replaced(runner_server, provider, seed):
     draw, folder = random.Random(seed), new_name()

@@ -66,6 +66,7 @@ def test_finds_the_value_wherever_it_is_stored(server):
     }
 
 
+@LONG
 def test_finds_binary_data_as_a_file_and_in_base64(server):
     data = bytes(range(255, -1, -1)) * 150
     made = server.client().create_secret(Name=new_name(), SecretBinary=data)

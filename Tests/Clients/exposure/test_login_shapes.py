@@ -54,6 +54,7 @@ def reader_of(node: Node, provider, secret: str) -> Person:
     return person
 
 
+@LONG
 @pytest.mark.parametrize(("database", "users", "shape"), CASES, indirect=["database"])
 def test_login_is_listed_and_rotated_while_a_known_password_works(node, provider, database, users, shape):
     login = RotatedLogin(node, database, users, shape)

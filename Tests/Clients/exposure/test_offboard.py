@@ -126,6 +126,7 @@ def test_lists_every_way_to_learn_a_value(runner_server, provider):
     assert outcome(client_with_credentials(runner_server, derived).list_secrets) == REVOKED
 
 
+@LONG
 @BOTH_PLACES
 def test_lists_the_grants_that_they_gave(runner_server, provider, place):
     person, name = administrator(runner_server, provider), new_name("given")
@@ -151,6 +152,7 @@ def test_lists_the_grants_that_they_gave(runner_server, provider, place):
     ]
 
 
+@LONG
 @BOTH_PLACES
 def test_takes_only_a_verified_name_of_one_person(runner_server, provider, place):
     folder = new_folder(runner_server, "own", "foreign")

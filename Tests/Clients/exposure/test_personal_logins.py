@@ -99,6 +99,7 @@ def follow_advice(node: Node, finding: dict) -> None:
     assert done.returncode == 0, done.stderr
 
 
+@LONG
 @ONLY_POSTGRESQL
 def test_one_rotation_ends_the_session_and_a_changed_password(server, provider, database):
     with runner_for(server, database):

@@ -12,6 +12,7 @@ from botocore.exceptions import ClientError
 
 from harness.syncs import failing_syncs
 from support.cluster import Cluster
+from support.marks import LONG
 from support.node import Node
 from support.operator import conclave, refusal
 
@@ -98,6 +99,7 @@ def test_new_root_key_is_printed_as_text_and_not_logged(node):
     assert lines["secret_access_key"] not in node.log.read_text()
 
 
+@LONG
 def test_every_node_accepts_a_new_root_key_immediately(tmp_path):
     cluster = Cluster(tmp_path)
     trigger = tmp_path / "trigger"

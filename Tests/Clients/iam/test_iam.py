@@ -201,6 +201,7 @@ def test_adding_a_role_to_an_instance_profile_needs_pass_role(
     add(InstanceProfileName=profile, RoleName=role)
 
 
+@LONG
 def test_last_use_of_keys_and_roles_is_recorded(own_node: Node, unique_names: Iterator[str]) -> None:
     """The last use is stored about a second after the first use, and once a minute from then on."""
     iam = client(own_node, "iam")

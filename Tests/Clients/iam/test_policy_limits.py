@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from support.functions import policy, register
+from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.refusals import refusal
 
@@ -56,6 +57,7 @@ def test_error_names_the_size_limit_that_includes_whitespace(node):
         iam.create_policy_version(PolicyArn=arn, PolicyDocument=document)
 
 
+@LONG
 def test_error_names_the_limit_on_function_permissions(node):
     function = register(node, FunctionName="many-permissions")
     functions = node.client(service="lambda")

@@ -16,6 +16,7 @@ import pytest
 from botocore.config import Config
 from botocore.exceptions import ClientError
 
+from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name
 
 pytestmark = pytest.mark.about("iam")
@@ -45,6 +46,7 @@ def test_boto3_gets_the_caller_identity(node: Node) -> None:
     assert answer == IDENTITY
 
 
+@LONG
 def test_aws_cli_gets_the_caller_identity(node: Node, tmp_path: Path) -> None:
     aws = Path(sys.executable).with_name("aws")
     environment = {**node.client_environment(), "HOME": str(tmp_path)}

@@ -52,6 +52,7 @@ def test_import_from_an_env_file(own_node: Node, tmp_path: Path) -> None:
     )
 
 
+@LONG
 def test_import_from_a_json_file(own_node: Node, tmp_path: Path) -> None:
     file = tmp_path / "secrets.json"
     value = new_value()

@@ -163,6 +163,7 @@ def test_run_advice_says_that_the_stored_values_differ(node: Node, name: str, tm
         assert ("The stored values differ" in done.stderr) == differs
 
 
+@LONG
 def test_similar_files_still_import(node: Node, tmp_path: Path) -> None:
     file = tmp_path / "file"
     members = {"kind": "a", "apiVersion": "v2", "items": ["b"], "Parameters": ["c"], "d": DOPPLER["A"], "e": "${F}"}

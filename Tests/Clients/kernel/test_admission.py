@@ -434,6 +434,7 @@ def begin_watch(node: Node, caller: Identity, stack: ExitStack) -> Connection:
     return connection
 
 
+@LONG
 def test_role_sessions_share_one_watcher_quota_and_throttling_is_audited(make_node):
     node = make_node(options=[*AUDITED, "--watchers-max", "4"]).start()
     (_, pods) = role_sessions(node, 5)

@@ -46,6 +46,7 @@ def test_status_reports_how_many_node_losses_are_tolerated(own_node):
     )
 
 
+@LONG
 def test_node_has_registered_its_address_when_it_serves(own_node):
     assert own_node.stop() == 0
     own_node.start()

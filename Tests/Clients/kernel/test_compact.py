@@ -10,11 +10,13 @@ import pytest
 
 from harness.state_file import StateFile
 from support import findings
+from support.marks import LONG
 from support.operator import conclave
 
 pytestmark = pytest.mark.about("kernel")
 
 
+@LONG
 def test_the_file_shrinks_under_writes_and_keeps_no_deleted_ciphertext(make_node):
     node = make_node(options=findings.WATCHED, log_level="info").start()
     client = node.client()

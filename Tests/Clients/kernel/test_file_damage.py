@@ -68,6 +68,7 @@ def add_optional_files(node):
     (node.data / "closing").write_text("conclave-closing-1 open 0\n")
 
 
+@LONG
 @pytest.mark.parametrize("is_verified", [False, pytest.param(True, marks=LONG)], ids=["at the start", "verified"])
 def test_two_logs_with_damaged_applied_entries_heal(cluster, is_verified):
     first, *others = cluster.nodes
@@ -92,6 +93,7 @@ def test_two_logs_with_damaged_applied_entries_heal(cluster, is_verified):
     assert f"{others[0].data}/log" in wait_for_finding(others[0], "file-repaired", "node 2")["text"]
 
 
+@LONG
 def test_a_running_node_rewrites_its_files(make_node):
     node = make_node().start()
     add_optional_files(node)
@@ -121,6 +123,7 @@ def test_a_running_node_rewrites_its_files(make_node):
     ledger.check(node.start())
 
 
+@LONG
 def test_check_names_a_file_that_cannot_be_repaired_and_the_procedure(make_node):
     node = make_node().start()
     assert node.stop() == 0
@@ -253,6 +256,7 @@ def damage_running_nodes(cluster, damage, nodes):
         node.kill()
 
 
+@LONG
 def test_start_names_an_identity_whose_authority_has_a_damaged_key(own_node):
     own_node.stop()
     path = own_node.data / "identity"

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from support.disk import small_file_system
+from support.marks import LONG
 from support.node import executable, plain_environment
 from support.operator import conclave, refusal
 
@@ -57,6 +58,7 @@ def test_init_uses_an_existing_seal_key(tmp_path):
         assert conclave(*command, "--data-dir", data, CREDENTIALS_DIRECTORY=str(key.parent)).returncode == 0
 
 
+@LONG
 def test_check_reports_effective_settings_and_startup_errors(own_node, tmp_path):
     file = tmp_path / "conclave.yaml"
     file.write_text(f"data-dir: {own_node.data}\nlisten: 127.0.0.1:1\npeer-listen: 127.0.0.1:2\n")

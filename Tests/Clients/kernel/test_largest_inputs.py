@@ -15,7 +15,7 @@ from support.audit import AUDITED
 from support.costs import MIB, Meter, model, request, signer, start_capped
 from support.keys import user
 from support.largest import LargestInput, text
-from support.marks import LONG, long_cases
+from support.marks import LONG
 from support.node import Node, new_token
 
 pytestmark = pytest.mark.about("kernel")
@@ -186,8 +186,9 @@ def test_every_operation_has_a_largest_input(operations):
         assert set(modelled_operations(operations, service)) <= set(model(service).operation_names)
 
 
+@LONG
 @pytest.mark.timeout(900)  # a debug build stores the largest zip file in a minute
-@pytest.mark.parametrize("service", [SERVICES[0], *long_cases(*SERVICES[1:])])
+@pytest.mark.parametrize("service", SERVICES)
 def test_largest_valid_input_stays_within_limits(meter, key, operations, service):
     faults = []
     for operation in modelled_operations(operations, service):

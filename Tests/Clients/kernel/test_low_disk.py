@@ -168,6 +168,7 @@ def test_every_revocation_works_while_a_follower_is_low_on_disk(tmp_path, reques
         assert outcome(call, **members) in DISK_FULL_CODES, call
 
 
+@LONG
 def test_policy_writes_cannot_exhaust_the_reserve_or_block_key_deactivation(own_node):
     node = own_node
     ann = user(node)

@@ -9,7 +9,7 @@ import urllib.request
 
 import pytest
 
-from support.marks import LISTS_OPEN_FILES
+from support.marks import LISTS_OPEN_FILES, LONG
 from support.node import new_name, new_token, new_value
 from support.operator import conclave
 from support.waiting import wait_for
@@ -26,6 +26,7 @@ def open_file_count(node):
     return len(os.listdir(f"/proc/{node.pid}/fd"))
 
 
+@LONG
 def test_soft_limit_is_raised_at_startup(make_node):
     node = make_node().start(preexec_fn=files_limited_to(200, 600), options=["--connections-max", "100"])
     soft, hard = resource.prlimit(node.pid, resource.RLIMIT_NOFILE)
@@ -33,6 +34,7 @@ def test_soft_limit_is_raised_at_startup(make_node):
     assert "connections-max is lowered" not in node.log.read_text()
 
 
+@LONG
 @LISTS_OPEN_FILES
 def test_connection_flood_does_not_exhaust_file_descriptors(make_node, tmp_path):
     hard = 256

@@ -226,6 +226,7 @@ def test_missing_name_is_a_finding_that_follows_each_reload(make_node, authority
         wait(node, code)
 
 
+@LONG
 def test_client_recommends_the_clusters_ca_only_if_that_is_the_issuer(node, make_node, authority, pair):
     own = start_with_certificate(make_node(), *pair)
     error = conclave("secret", "list", **own.client_environment()).stderr

@@ -57,6 +57,7 @@ def restart(node: Node) -> None:
     node.start(same_port=True)
 
 
+@LONG
 def test_a_joining_node_inherits_the_names_and_keeps_them(make_cluster):
     cluster = make_cluster()
     first, second = cluster.nodes[0], cluster.join()

@@ -99,6 +99,7 @@ def test_unusable_socket_is_only_a_warning(pod, start_agent, tmp_path: Path, nam
     assert agent.stop() == 0
 
 
+@LONG
 def test_runner_is_ready_before_the_cluster_answers(make_node, systemd, tmp_path: Path) -> None:
     node = make_node().start()
     with running_runner(node, tmp_path, uses_test_python=False, **systemd.environment):

@@ -153,6 +153,7 @@ DAMAGE_CASES = {
 }
 
 
+@LONG
 @pytest.mark.parametrize(
     "case", [case if case == "a zeroed header" else pytest.param(case, marks=LONG) for case in DAMAGE_CASES]
 )
@@ -184,6 +185,7 @@ def test_node_restarts_and_repairs_itself_after_a_page_crashes_lmdb(healthy_clus
     guarded.check(node)
 
 
+@LONG
 @pytest.mark.timeout(1200)
 def test_random_damage_at_run_time_never_leaks_a_value_to_a_denied_caller(healthy_cluster):
     cluster, guarded = healthy_cluster

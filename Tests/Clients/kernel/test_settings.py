@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from harness.network import free_ports
+from support.marks import LONG
 from support.node import REPOSITORY, Node
 from support.operator import conclave, refusal
 from support.waiting import wait_for
@@ -83,6 +84,7 @@ def test_event_loops_default_to_three_quarters_of_the_cores(make_node, monkeypat
     assert int(line["event_loops"]) == max(1, os.cpu_count() * 3 // 4)
 
 
+@LONG
 def test_commands_read_the_data_directory_from_the_environment(own_node):
     wait_for(
         lambda: conclave("cluster", "status", CONCLAVE_DATA_DIR=str(own_node.data)).returncode == 0,
@@ -92,6 +94,7 @@ def test_commands_read_the_data_directory_from_the_environment(own_node):
     assert "no data directory" in refusal(conclave("cluster", "members"))
 
 
+@LONG
 def test_seal_key_comes_from_its_variable_and_a_missing_key_names_the_flag(own_node, tmp_path):
     file = tmp_path / "snapshot"
     seal_key = own_node.data / "seal.key"
@@ -157,6 +160,7 @@ def test_token_file_may_be_a_symlink_in_utf16_with_crlf(make_node, tmp_path):
         second.end()
 
 
+@LONG
 def test_node_waiting_to_join_stops_on_sigterm(own_node, tmp_path):
     token = conclave("cluster", "token", "create", "--data-dir", own_node.data).stdout.strip()
     assert own_node.stop() == 0
@@ -178,6 +182,7 @@ def apply_fs_group(data: Path, group: int) -> None:
         path.chmod(stat.S_IMODE(path.stat().st_mode) | (0o2770 if path.is_dir() else 0o660))
 
 
+@LONG
 def test_files_may_be_accessible_to_the_service_group_but_not_to_everyone(own_node):
     assert own_node.stop() == 0
     apply_fs_group(own_node.data, os.getgid())

@@ -117,6 +117,7 @@ def test_status_uses_colour_only_on_a_terminal(cluster):
     )
 
 
+@LONG
 def test_missing_node_and_usage_error_have_distinct_exit_statuses(tmp_path):
     no_node = conclave("status", "--data-dir", tmp_path)
     no_flag = conclave("status")
@@ -176,6 +177,7 @@ def test_hung_node_is_reported_at_once_without_blocking_status(cluster):
     wait_for(lambda: not findings.warnings(leader), 30, "the node to answer again", every=0.5)
 
 
+@LONG
 def test_remote_caller_sees_a_down_node_only_with_permission_to_view_nodes(cluster):
     leader, (down, _) = cluster.leader_and_others()
     subject = f"node {cluster.number(down)}"
@@ -203,6 +205,7 @@ def test_remote_caller_sees_a_down_node_only_with_permission_to_view_nodes(clust
     wait_for(lambda: not findings.warnings(leader), 30, "the node to answer again", every=0.5)
 
 
+@LONG
 def test_a_damaged_close_marker_is_not_blamed_on_an_operator(make_node):
     node = make_node(options=WATCHED)
     (node.data / "closing").write_text("conclave-closing-1 opan 0\n")
@@ -303,6 +306,7 @@ def test_node_extends_its_certificate_if_a_full_disk_prevents_renewal(tmp_path):
             node.kill()
 
 
+@LONG
 def test_expiring_operator_certificate_is_a_finding_until_replaced(make_node, tmp_path):
     authority = Authority(tmp_path)
     path, key = authority.issue()

@@ -275,6 +275,7 @@ def test_two_nodes_with_different_clocks_serve_reads_and_report_the_dispute(tmp_
         right.client().put_secret_value(SecretId=name, SecretString=new_value())
 
 
+@LONG
 def test_health_is_not_ok_before_the_api_listens(make_node):
     node = make_node(port=free_ports(1)[0], options=["--ops-listen", "127.0.0.1:0"])
 

@@ -75,6 +75,7 @@ def test_encryption_sdk_encrypts_and_decrypts(node, environment, monkeypatch, va
         sdk.decrypt(source=message, key_provider=keys(first))
 
 
+@LONG
 def test_sops_encrypts_and_decrypts(node, run, tmp_path, value):
     sops = shutil.which("sops") or str(conda("go-sops=3.13.1") / "bin/sops")
     file = tmp_path / "settings.yaml"

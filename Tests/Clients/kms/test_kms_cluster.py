@@ -10,7 +10,7 @@ import pytest
 
 from support.identities import client_with_credentials
 from support.keys import SHORT, allow_statement, delete_now, key_policy, make_key, outcome, user
-from support.marks import LONG
+from support.marks import IS_LONG, LONG
 from support.node import new_name, new_value
 from support.waiting import wait_for, wait_for_access
 from support.wire import Closed
@@ -40,7 +40,7 @@ def test_revoking_key_access_takes_effect_on_every_node_at_once(cluster, name, v
     def reads():
         return {outcome(client.get_secret_value, SecretId=name) for client in clients * 3}
 
-    for _ in range(10):
+    for _ in range(10 if IS_LONG else 3):
         kms.put_key_policy(KeyId=key, Policy=key_policy(allow_statement(ann.arn, "kms:Decrypt")))
         assert reads() == {"ok"}
         kms.put_key_policy(KeyId=key, Policy=key_policy())

@@ -403,6 +403,7 @@ def test_restore_from_snapshots_taken_before_and_after_key_deletion(node, sm, km
     assert json.loads(wait_for(lambda: drill(node).stdout, 60, "a drill", every=0.5))["values"] >= 6
 
 
+@LONG
 def test_legacy_key_id_is_not_resolved_until_it_is_set_again(tmp_path, value):
     contents = unpack(FIXTURES / "0.5.0.tar.xz", tmp_path)["contents"]
     name = next(

@@ -78,6 +78,7 @@ def test_render_and_the_agent_write_files(token, secret, value, tmp_path):
     assert (tmp_path / "value").read_text() == value
 
 
+@LONG
 def test_the_agent_gives_an_sdk_a_session_and_the_cas(node, secret, value, start_agent):
     name = new_name("app")
     token = create_token(node, user=name)
@@ -167,6 +168,7 @@ def test_a_server_that_the_token_does_not_verify_is_refused(node, own_node, toke
     assert with_token(token, "whoami", "--ca-bundle", own_node.ca_file).returncode == 1
 
 
+@LONG
 def test_a_certificate_of_another_ca_works_now_or_later(own_node, tmp_path, monkeypatch):
     earlier = create_token(own_node)
     authority = Authority(tmp_path)

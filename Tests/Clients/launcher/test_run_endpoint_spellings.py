@@ -162,6 +162,7 @@ def test_a_listed_node_is_recognized_without_a_connection(node, tmp_path):
         assert not shell.passes_key(AWS_ENDPOINT_URL=url), url
 
 
+@LONG
 def test_profiles_that_spell_the_cluster_differently(node, shell):
     url = f"https://localhost:{node.port}"
     for settings in (

@@ -236,6 +236,7 @@ def test_replaced_credentials_file_is_picked_up(node: Node, sm: Any, name: str, 
         app.wait_for("start 3")
 
 
+@LONG
 def test_program_keeps_running_during_a_cluster_outage(own_node: Node, name: str, tmp_path: Path) -> None:
     own_node.client().create_secret(Name=name, SecretString="1")
     with run_script(

@@ -310,6 +310,7 @@ def test_access_key_takes_precedence_over_the_session(server: Node, signed_in_la
     assert json.loads(signed_in_laptop.run("agent", "credentials", *PROFILE).stdout)["AccessKeyId"] == "KEY"
 
 
+@LONG
 def test_botocore_shares_the_token_cache(
     server: Node, signed_in_laptop: Laptop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -379,6 +380,7 @@ def test_session_issued_by_aws_is_not_touched(signed_in_laptop: Laptop) -> None:
     assert signed_in_laptop.cache.read_bytes() == before
 
 
+@LONG
 def test_missing_or_ended_session_suggests_the_login_command(server: Node, laptop: Laptop, person: str) -> None:
     def suggests_login(*command: str) -> bool:
         return LOGIN_HINT in refusal(laptop.run(*command, *PROFILE))

@@ -125,6 +125,7 @@ def test_a_profile_with_only_a_region_is_left_to_aws(server: Node, laptop: Lapto
     assert laptop.config.read_text() == AWS_CONFIG
 
 
+@LONG
 def test_a_second_developer_needs_only_login_and_run(
     server: Node, laptop: Laptop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -158,6 +159,7 @@ def test_own_profiles_are_taken_whole(aws_laptop: Laptop, other_server: Scripted
     assert not other_server.calls
 
 
+@LONG
 def test_the_fallback_replaces_no_other_choice(server: Node, aws_laptop: Laptop) -> None:
     variables = root_variables(server)
     assert caller(aws_laptop, **variables).endswith(":root")

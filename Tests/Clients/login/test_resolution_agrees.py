@@ -32,7 +32,7 @@ from botocore.awsrequest import AWSResponse
 from botocore.configprovider import ConfiguredEndpointProvider
 from botocore.exceptions import BotoCoreError, ConfigParseError, ProfileNotFound
 
-from support.marks import long_cases
+from support.marks import LONG, long_cases
 from support.node import executable, plain_environment
 from support.sts import TracingCluster, sts_response
 
@@ -271,6 +271,7 @@ def check(seed: int, home: Path, servers: list[TracingCluster]) -> str:
     return "same"
 
 
+@LONG
 @pytest.mark.parametrize("seeds", [range(12), *long_cases(range(12, 200), range(200, 400))], ids=str)
 def test_resolution_agrees_with_botocore(seeds: range, tmp_path: Path, servers: list[TracingCluster]) -> None:
     outcomes = [check(seed, tmp_path, servers) for seed in seeds]

@@ -94,6 +94,7 @@ def test_url_and_key_are_stored_like_secrets(own_node, receiver):
     assert notify(own_node, "list")["receivers"] == []
 
 
+@LONG
 def test_bad_input_is_refused_without_quoting_the_url(own_node, receiver, tmp_path):
     file = tmp_path / "url"
 

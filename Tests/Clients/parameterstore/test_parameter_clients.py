@@ -141,6 +141,7 @@ def test_powertools_writes_and_reads_parameters(node):
         provider.get(f"{path}/none")
 
 
+@LONG
 def test_chamber_call_sequence_works(node):
     service = "/" + new_level()
     writer = GrantedUser(node, f"ssm:{service}/*", right="write")

@@ -150,6 +150,7 @@ def test_versions_survive_key_rotation_and_restore_and_are_encrypted_at_rest(nod
         restored.end()
 
 
+@LONG
 def test_notification_raises_a_finding_and_an_event_and_expiration_deletes(node, ssm, sink):
     warned = new_path()
     expiring = new_path()

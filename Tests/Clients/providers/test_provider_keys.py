@@ -212,12 +212,14 @@ def test_no_call_fails_while_the_provider_rotates_its_keys(platform):
     assert wait_for_records(platform.cluster.nodes[0], "ProviderKeysChanged")
 
 
+@LONG
 def test_a_token_without_a_key_id_finds_the_new_key(platform):
     platform.allow()
     platform.issuer.keys = [SigningKey()]
     assert platform.assume(platform.issuer.token(names_key=False)) == ACCEPTED
 
 
+@LONG
 def test_forged_tokens_cause_few_fetches_and_do_not_block_a_new_key(platform):
     issuer = platform.issuer
     platform.allow()
@@ -251,6 +253,7 @@ def test_stored_keys_work_during_an_outage_until_the_provider_withdraws_them(pla
     assert platform.assume_on_all_nodes(old) == {REFUSED}
 
 
+@LONG
 def test_bad_provider_responses_do_not_replace_stored_keys(platform, other_issuer):
     issuer = platform.issuer
     platform.allow()
@@ -283,6 +286,7 @@ def test_bad_provider_responses_do_not_replace_stored_keys(platform, other_issue
     assert platform.assume_on_all_nodes(issuer.token()) == {ACCEPTED}
 
 
+@LONG
 def test_hanging_provider_delays_only_tokens_with_unknown_keys(platform):
     issuer = platform.issuer
     platform.allow()
@@ -308,6 +312,7 @@ def test_keys_on_another_host_need_that_host_allowed(platform, other_issuer, tmp
     assert platform.assume(issuer.token(other_issuer.keys[0])) == ACCEPTED
 
 
+@LONG
 def test_invalid_provider_commands_leave_the_rule_unchanged(platform, other_issuer, tmp_path):
     issuer = platform.issuer
     before = platform.allow()

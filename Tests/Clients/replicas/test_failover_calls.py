@@ -113,6 +113,7 @@ def pair(request, tmp_path_factory):
         yield regions
 
 
+@LONG
 def test_answers_have_the_signed_region_and_mark_replicas(pair):
     for signed, named in product((HOME, AWAY), (None, HOME, AWAY)):
         for action, members in calls_by_id(*(arns("app/db", named) if named else ("app/db", "/app/db"))):

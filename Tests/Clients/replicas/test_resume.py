@@ -16,7 +16,7 @@ from support.findings import findings_with_code
 from support.functions import command, policy, wait_for_event
 from support.identities import client_with_credentials
 from support.keys import outcome, user
-from support.marks import LONG
+from support.marks import LONG, long_cases
 from support.node import Node, new_name
 from support.regions import AWAY, HOME, THIRD, Regions
 from support.resume import (
@@ -217,7 +217,7 @@ def test_an_item_without_its_key_holds_the_region_until_the_key_exists(regions: 
     assert home.client().describe_secret(SecretId="guarded")["KmsKeyId"] == "alias/prod"
 
 
-@pytest.mark.parametrize("has_newer", [False, True])
+@pytest.mark.parametrize("has_newer", [*long_cases(False), True])
 def test_an_unreachable_region_is_held_until_it_is_compared(regions: Regions, has_newer: bool) -> None:
     home, away = regions.home, regions.away
     write(home, "db", "1")

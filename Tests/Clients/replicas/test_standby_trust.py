@@ -33,6 +33,7 @@ def wait_for_bundle(node: Node, expected: str) -> None:
     assert sign_in_offer(node)["certificates"] == expected
 
 
+@LONG
 def test_a_rule_adds_the_other_ca_and_the_end_of_the_pairing_removes_it(standby: Regions, tmp_path: Path) -> None:
     home, away = standby.nodes
     terminal = Terminal(tmp_path / "operator")
@@ -56,6 +57,7 @@ def test_a_rule_adds_the_other_ca_and_the_end_of_the_pairing_removes_it(standby:
     assert follow_advice("remove", AWAY).read_text() == own_ca(home)
 
 
+@LONG
 def test_a_node_that_never_ran_prints_only_its_ca(tmp_path: Path) -> None:
     node = Node(tmp_path)
     node.init()

@@ -12,7 +12,7 @@ from botocore.exceptions import ClientError
 
 from support.copies import command_output, run
 from support.findings import WATCHED, wait_for_finding, warnings
-from support.marks import LONG
+from support.marks import LONG, long_cases
 from support.metrics import metrics
 from support.node import ACCOUNT, Node
 from support.regions import AWAY, HOME, THIRD
@@ -24,7 +24,7 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")
 
-ANY_DIALER = pytest.mark.parametrize("dialer", ["both", HOME, AWAY])
+ANY_DIALER = pytest.mark.parametrize("dialer", ["both", *long_cases(HOME, AWAY)])
 
 
 def resume(node: Node) -> None:

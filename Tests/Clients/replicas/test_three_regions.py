@@ -96,6 +96,7 @@ def test_access_key_works_in_replica_regions_until_deleted(regions, name, value)
         wait_for_result("UnrecognizedClientException", read, node, key, name)
 
 
+@LONG
 def test_new_account_replicates_with_its_root_key_and_can_be_disabled(regions, name, value):
     root = new_account(regions.home, "111111111111")
     wait_for_result("follows", account_state, regions, regions.away, "111111111111")
@@ -212,6 +213,7 @@ def promote_on_a_terminal(node: Node, typed: str) -> subprocess.CompletedProcess
         os.close(terminal)
 
 
+@LONG
 def test_all_regions_follow_a_promoted_home_region(regions, name, value):
     """Must be the last test in this file, because it changes the home region."""
     home, away, third = regions.nodes

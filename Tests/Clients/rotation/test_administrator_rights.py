@@ -76,6 +76,7 @@ def follow_advice(database: Database, current: Login, administrator: Login) -> l
     return rounds
 
 
+@LONG
 def test_one_check_prints_all_that_a_new_administrator_lacks(database: Database) -> None:
     assert len(follow_advice(database, database.new_user(), bare_administrator(database))) == 1
 

@@ -64,6 +64,7 @@ EDITS = itertools.product(STEPS, WAYS_TO_WRITE) if IS_LONG else zip(itertools.cy
 CASES = [(step, way, shape) for (step, way), shape in zip(EDITS, itertools.cycle(SHAPES))]
 
 
+@LONG
 @pytest.mark.parametrize(
     "step, way, shape", [*QUICK, *(pytest.param(*case, marks=LONG) for case in CASES if case not in QUICK)]
 )

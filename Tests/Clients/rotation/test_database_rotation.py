@@ -259,6 +259,7 @@ def test_rotation_recovers_from_a_network_cut_between_set_and_test(
         assert secret.retry() == pending and database.accepts(pending)
 
 
+@LONG
 def test_notes_appear_in_the_check_and_the_rotation_log(conclave: Node, database: Database) -> None:
     secret = Secret(conclave, database, SINGLE)
     if database.kind == "postgresql":
@@ -278,6 +279,7 @@ def test_long_user_name_leaves_room_for_the_clone_suffix(conclave: Node, databas
     assert len(rotated["username"]) == 32 and database.accepts(rotated)
 
 
+@LONG
 def test_generated_passwords_follow_redshift_rules(conclave: Node, database: Database) -> None:
     secret = Secret(conclave, database, SINGLE)
     login = secret.first.with_changes(engine="redshift", dbname=None)

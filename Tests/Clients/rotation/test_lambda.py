@@ -21,6 +21,7 @@ from support.functions import (
     user_clients,
     zip_archive,
 )
+from support.marks import LONG
 from support.node import new_name
 from support.operator import refusal as sentence
 from support.refusals import assert_refused, refusal
@@ -80,6 +81,7 @@ def test_function_lifecycle(functions, members):
         functions.delete_function(FunctionName=name)
 
 
+@LONG
 def test_list_functions_is_paginated(own_node):
     role = make_role(own_node)
     arns = sorted(register(own_node, Role=role) for _ in range(53))

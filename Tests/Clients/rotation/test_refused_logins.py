@@ -99,6 +99,7 @@ def test_check_tells_a_refused_user_from_a_refused_administrator(own_node, serve
     assert "LockedOut" not in rotation(own_node, login.name)
 
 
+@LONG
 def test_writes_that_may_set_the_password_warn_a_writer_with_a_grant(node, sm):
     folder = new_name() + "/"
     function = register(node, "conclave.postgresql-single-user")

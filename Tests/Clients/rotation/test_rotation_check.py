@@ -124,6 +124,7 @@ def test_check_and_retry_never_run_concurrently(node: Any) -> None:
     assert stalled.client.get_secret_value(SecretId=stalled.name)["VersionId"] == stalled.token
 
 
+@LONG
 def test_check_survives_a_restart_and_ends_with_its_rotation(own_node: Node) -> None:
     stalled = StalledRotation(own_node, register(own_node), "setSecret")
     stalled.resume_rotation()

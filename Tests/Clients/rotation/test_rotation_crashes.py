@@ -70,7 +70,7 @@ def test_each_step_runs_once_when_the_leader_is_killed(
 @pytest.mark.timeout(900)
 @LONG
 def test_each_secret_rotates_once_per_period_across_three_leader_changes(cluster: Cluster, tmp_path) -> None:
-    count = 1_000 if IS_LONG else 100
+    count = 1_000 if IS_LONG else 30
     period = 60 if IS_LONG else 30
     function = register(cluster.leader())
     names = [f"periodic/{number}" for number in range(count)]

@@ -14,7 +14,7 @@ from urllib.parse import parse_qsl, unquote, urlsplit
 import pytest
 
 from support.functions import call
-from support.marks import long_cases
+from support.marks import LONG, long_cases
 from support.node import new_name
 
 pytestmark = pytest.mark.about("rotation")
@@ -118,6 +118,7 @@ def draw_url(rng):
     return f"{rng.choice(['postgres', 'postgresql'])}://{login}{host}{port}{path}{query}{end}"
 
 
+@LONG
 @pytest.mark.parametrize("seed", [0, *long_cases(*range(1, 7))])
 def test_readers_agree_on_accepted_urls_and_refusals_quote_nothing(node, sm, libpq, seed):
     rng = random.Random(seed)

@@ -147,6 +147,7 @@ def test_current_and_previous_passwords_work_after_a_restart(conclave: Node, ser
     assert not [login for login in logins if login["password"].encode() in kept]
 
 
+@LONG
 def test_administrator_rotates_itself_and_secret_edits_leave_no_stale_password(conclave: Node, server: Server) -> None:
     first = server.new_user(*RIGHTS)
     secret = Secret(conclave, first, None)
@@ -157,6 +158,7 @@ def test_administrator_rotates_itself_and_secret_edits_leave_no_stale_password(c
     assert [server.accepts(login) for login in (first, second, third)] == [False, True, True] and third["team"] == "b"
 
 
+@LONG
 def test_an_old_version_under_a_disabled_key_does_not_stop_a_rotation(conclave: Node, server: Server) -> None:
     login = server.new_user()
     kms = conclave.client(service="kms")
@@ -170,6 +172,7 @@ def test_an_old_version_under_a_disabled_key_does_not_stop_a_rotation(conclave: 
     assert server.accepts(secret.rotate())
 
 
+@LONG
 def test_check_reports_the_cause_of_a_failing_rotation_until_it_is_fixed(conclave: Node, server: Server) -> None:
     login = server.new_user("off")
     secret = Secret(conclave, login, server.administrator)
@@ -196,6 +199,7 @@ def test_unsuitable_user_is_refused_without_a_login_attempt(server: Server) -> N
     assert server.refusals() == []
 
 
+@LONG
 def test_each_missing_permission_is_reported_before_a_password_changes(server: Server) -> None:
     login = server.new_user()
     for right in ("info", "config|get", "client|list", "acl|getuser", "acl|setuser", "acl|save"):

@@ -21,6 +21,7 @@ import pytest
 
 from support.certificates import Authority
 from support.functions import wait_for_event
+from support.marks import LONG
 from support.node import Node, new_name, new_value
 from support.operator import conclave, refusal
 from support.runner import Account, node_with_runner, running_runner
@@ -270,6 +271,7 @@ def test_disallowed_or_untrusted_endpoint_gets_no_event(account: Account, tmp_pa
 # ---------------------------------------------------------------- the runner
 
 
+@LONG
 def test_runner_respects_its_concurrency_and_drains_before_stopping(
     own_node: Node, authority: Authority, tmp_path: Path
 ) -> None:
@@ -298,6 +300,7 @@ def test_runner_respects_its_concurrency_and_drains_before_stopping(
             assert [outcome.result().result for outcome in outcomes] == [1, 1, 1]
 
 
+@LONG
 def test_invocation_claimed_in_a_lost_response_is_delivered_by_the_next_node(
     own_node: Node, authority: Authority, tmp_path: Path
 ) -> None:

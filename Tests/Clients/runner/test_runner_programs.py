@@ -227,6 +227,7 @@ def test_port_and_id_are_not_enough_to_take_or_answer_an_event(account: Account)
     ).result == [403, 403, 403]
 
 
+@LONG
 def test_concurrent_invocations_get_their_own_events(account: Account) -> None:
     function = account.function("any", zipped({"bootstrap": BOOTSTRAP + "answer </tmp/event", "large": bytes(2 << 20)}))
     with ThreadPoolExecutor(20) as pool:
@@ -306,6 +307,7 @@ def test_failed_step_logs_secret_arn_and_cause_but_no_program_error_text(account
     assert "conclave rotation show" in str(warning(account.function("main.handler", code, runtime="python3.12")))
 
 
+@LONG
 def test_zip_with_an_understated_size_is_refused(account: Account) -> None:
     size = (251 << 20) + 12345
     code = zipped({"bootstrap": bytes(size)}).replace(size.to_bytes(4, "little"), (1000).to_bytes(4, "little"))

@@ -131,6 +131,7 @@ def test_share_prompt_hides_input_and_tolerates_a_typo(single_node):
     os.close(device)
 
 
+@LONG
 def test_file_and_credential_seals_are_interchangeable(make_node, tmp_path):
     environment = {"CREDENTIALS_DIRECTORY": str(tmp_path)}
     node = store_secret(make_node().start(environment=environment))
@@ -162,6 +163,7 @@ def test_file_and_credential_seals_are_interchangeable(make_node, tmp_path):
     assert node.start(wait=False, environment=environment).process.wait(30) == 1 and "seal 'spare'" in node.log_tail()
 
 
+@LONG
 @pytest.mark.skipif(
     not shutil.which("swtpm"), reason="swtpm is missing: apt-get install swtpm tpm2-openssl libtss2-tcti-swtpm0"
 )
@@ -210,6 +212,7 @@ def kms(make_node):
     return make_node(port=free_ports(1)[0]).start(same_port=True)
 
 
+@LONG
 def test_sealed_node_waits_for_its_kms(single_node, kms, tmp_path):
     client = kms.client(service="kms")
     key = make_key(kms)

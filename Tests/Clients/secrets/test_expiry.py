@@ -120,12 +120,14 @@ def test_expiry_is_detected_in_certificates_and_tokens(node, store, issuer):
     assert [case for case, value in undated.items() if expiry(node, store(value))] == []
 
 
+@LONG
 def test_tag_takes_times_as_other_tools_print_them(node, store):
     layouts = ["%F %T UTC", "%F %T %z", "%b %e %T %Y GMT", "%FT%T%z", str(LATER)]
     for text in map(utc(LATER).strftime, layouts):
         assert expiry(node, store("plain", Tags=[{"Key": TAG, "Value": text}])) == LATER, text
 
 
+@LONG
 def test_expiry_follows_the_current_version(node, sm, store):
     first = new_token()
     arn = store(certificate(LATER), ClientRequestToken=first)
@@ -141,6 +143,7 @@ def test_expiry_follows_the_current_version(node, sm, store):
     assert expiry(node, arn) == LATER
 
 
+@LONG
 def test_rotation_import_and_restore_record_the_expiry(node, sm, store, name, tmp_path):
     arn = store("plain")
     function = functions.register(node)
@@ -161,6 +164,7 @@ def test_rotation_import_and_restore_record_the_expiry(node, sm, store, name, tm
     assert expiry(node, f"{name}.back") == LATER + 1
 
 
+@LONG
 def test_replicas_have_the_expiry_date(paired_regions, node, sm, name):
     paired_regions.create_replicated(name, certificate(LATER))
     assert expiry(paired_regions.away, name) == LATER
@@ -176,6 +180,7 @@ def test_replicas_have_the_expiry_date(paired_regions, node, sm, name):
     )
 
 
+@LONG
 def test_expiry_findings_are_raised_and_cleared(node, sm, store, issuer):
     def listed(code: str) -> list[str]:
         return [finding["subject"] for finding in findings.findings_with_code(node, code)]
@@ -227,6 +232,7 @@ def test_expiry_findings_are_raised_and_cleared(node, sm, store, issuer):
         findings.wait_for_no_finding(node, code, confidential=True)
 
 
+@LONG
 def test_long_list_of_findings_is_counted_after_a_restart(paired_regions, node, store):
     arns = [store(certificate(NOW - (30 - number) * DAY)) for number in range(25)]
     node.stop()

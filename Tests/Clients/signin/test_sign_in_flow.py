@@ -42,6 +42,7 @@ def test_the_profile_to_hand_out_lists_all_nodes(cluster: Cluster, first_node: N
     assert lists == [{node.endpoint for node in cluster.nodes}] * 2
 
 
+@LONG
 @pytest.mark.parametrize("client", [SAME_DEVICE, CROSS_DEVICE, CONSOLE])
 def test_each_step_may_reach_another_node(
     cluster: Cluster, first_node: Node, flow_provider: ScriptedProvider, client: str
@@ -158,6 +159,7 @@ def test_check_prints_the_redirect_url(first_node: Node) -> None:
     assert re.findall(r"^(\w+) +ok ", done.stdout, re.MULTILINE) == ["discovery", "keys", "settings", "client", "roles"]
 
 
+@LONG
 @pytest.mark.usefixtures("restore_settings")
 def test_check_reports_misconfiguration(first_node: Node, flow_provider: ScriptedProvider, tmp_path: Any) -> None:
     for discovery, words in [

@@ -17,6 +17,7 @@ from support.functions import call, policy
 from support.keys import outcome
 from support.laptop import Laptop
 from support.manual import commands_of
+from support.marks import LONG
 from support.node import ACCOUNT, REPOSITORY, Node, executable, new_name
 from support.operator import conclave, refusal
 from support.sign_in import Browser, Login, Refused, ScriptedProvider, enable, sign_in
@@ -39,6 +40,7 @@ def offered_roles(node: Node, provider: ScriptedProvider, sub: str) -> list[str]
         return []
 
 
+@LONG
 def test_manual_quick_start_grants_access_to_one_folder(first_node, provider, tmp_path):
     """`conclave login` replaces AWS CLI 2 here; test_aws_login.py runs the real CLI. The client secret is read from
     stdin.
@@ -79,6 +81,7 @@ def test_manual_quick_start_grants_access_to_one_folder(first_node, provider, tm
     assert [outcome(client.get_secret_value, SecretId=name) for name in names] == ["ok", "AccessDeniedException"]
 
 
+@LONG
 def test_groups_verified_email_and_mfa_determine_the_offered_roles(first_node, provider):
     group = "team ${aws:userid} <b>"
     domain = "roles.example.org"
@@ -154,6 +157,7 @@ def test_group_names_may_be_non_ascii(first_node):
     assert group not in json.dumps(trust_policy(first_node, role), ensure_ascii=False)
 
 
+@LONG
 def test_grant_and_revoke_edit_only_their_statement_and_renewal_reauthorizes(first_node, provider):
     login, email, role = new_session(first_node, provider)
     other = {"Effect": "Allow", "Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:root"}, "Action": "sts:AssumeRole"}
@@ -240,6 +244,7 @@ def test_explain_and_who_can_evaluate_the_trust_policy(first_node, provider):
     assert "conclave:SignIn is true" in text and f":groups is {group}" in text
 
 
+@LONG
 def test_grants_for_a_previous_issuer_are_reported_replaced_and_revoked(first_node, provider):
     def checked() -> dict:
         return {

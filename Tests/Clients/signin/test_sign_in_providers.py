@@ -64,6 +64,7 @@ def run_enable(node: Node, provider: ScriptedProvider, *more: object, client_id:
 # -- Grants
 
 
+@LONG
 @pytest.mark.parametrize("count", [9, pytest.param(200, marks=LONG)])
 def test_revoking_one_of_many_grants_keeps_the_others(first_node, flow_provider, count):
     role = new_name("role-")

@@ -203,6 +203,7 @@ def test_every_audit_record_of_a_session_names_the_person(first_node, provider):
     )
 
 
+@LONG
 def test_mistyped_issuer_or_name_ends_no_session(first_node, provider):
     login, email, _ = new_session(first_node, provider)
     for issuer, words in [

@@ -47,7 +47,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--shard", type=shard, default=(1, 1), metavar="K/N", help="only the K-th of N shards of the files"
     )
     parser.addoption("--slice", type=shard, metavar="K/N", help="add the slow tests of the K-th of N shards")
-    parser.addoption("--after-default", action="store_true", help="omit the default run's tests, except in the slice")
+    parser.addoption("--after-default", action="store_true", help="omit the default run's tests")
     parser.addoption("--list", action="store_true", help="run nothing; print each test and the run that has it")
     parser.addoption("--promises", action="store_true", help="only the tests in the table of promises")
     parser.addini("about", "what every test of this suite is about", type="args")
@@ -126,7 +126,7 @@ def is_selected(test: pytest.Item) -> bool:
     may_be_long = IS_LONG or options.real or is_named or is_in_slice
     # The default run has no part with three nodes.
     follows_default = options.after_default and not getattr(options, "cluster", False)
-    is_repeated = follows_default and shortest_run(test) == "default" and not (is_in_slice or is_named)
+    is_repeated = follows_default and shortest_run(test) == "default" and not is_named
     return (
         (is_promised(test) or not has_chosen_list(test.config))
         and (may_be_long or not test.get_closest_marker("long"))
@@ -160,7 +160,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if config.option.slice and not config.getini("shard_by_test"):
         # A file with slow tests can take minutes. If it began last, the other processes would be idle for that time.
         slow_files = {item.path for item in items if item.get_closest_marker("long")}
-        items.sort(key=lambda item: item.path not in slow_files)
+        items.sort(key=lambda item: (item.path.name not in DEALT_FILES, item.path not in slow_files))
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:

@@ -115,16 +115,20 @@ def test_invalid_slice_is_refused(checkout: Path, options: str) -> None:
     assert done.returncode == 1 and re.fullmatch("run: .*slice.*\n", done.stdout)
 
 
+@LONG
 def test_ci_makes_the_calls_of_the_default_run_and_then_the_rest(checkout: Path) -> None:
     script(checkout / "Cluster/previous", "")
     default = calls(checkout, "Tests/run")
     in_ci = calls(checkout, ".ci/run")
+    # Lint runs in the background.
+    in_ci.remove("lint")
     rest = in_ci[len(default) :]
     assert sorted(in_ci[: len(default)]) == sorted(default)
-    assert "lint" in rest and not any(call.startswith("build") for call in rest)
+    assert not any(call.startswith(("build", "lint")) for call in rest)
     assert len([call for call in rest if re.search(rf"--after-default --slice=\d+/{SLICES} ", call)]) == 4
 
 
+@LONG
 @pytest.mark.parametrize("failures", [0, 2])
 def test_ci_counts_both_runs(checkout: Path, failures: int) -> None:
     script(checkout / "Cluster/previous", "")

@@ -170,12 +170,12 @@ def test_a_new_test_does_not_join_the_default_run(suite: Path) -> None:
 
 
 @LONG
-def test_ci_repeats_a_default_test_only_in_its_slice(suite: Path) -> None:
+def test_ci_repeats_no_default_test(suite: Path) -> None:
     (suite / "test_a.py").unlink()
     (suite / "test_readme.py").write_text("def test_the_tutorial_works_as_printed(): pass\ndef test_quick(): pass")
     own = shard_of_name("test_readme.py", SLICES)
     counts = [run(suite, "--after-default", f"--slice={number}/{SLICES}")[0] for number in (own, own % SLICES + 1)]
-    assert counts == [2, 1]
+    assert counts == [1, 1]
 
 
 @LONG

@@ -14,6 +14,7 @@ import pytest
 from harness.process import pause_process
 from support.identities import document
 from support.manual import blocks
+from support.marks import LONG
 from support.node import MARKER, Node, executable, new_name, new_value
 from support.operator import conclave
 from support.waiting import wait_for
@@ -110,6 +111,7 @@ def test_cursor_file_replays_missed_and_unfinished_changes(node, secret, name, w
     assert [event["version_id"] for event in watch(node, name, "--cursor-file", cursor).events(1)] == [version]
 
 
+@LONG
 def test_foreign_cursor_yields_read_again_and_a_node_restart_loses_nothing(node, name, make_node, watch, tmp_path):
     watch(node, name, "--cursor-file", tmp_path / "cursor").stop()
     other = make_node().start()

@@ -108,6 +108,7 @@ def test_create_update_delete_and_restore_are_reported_but_reads_are_not(home, f
     assert (watcher.names(), by_arn.names()) == (["-" + name, name], ["-" + name])
 
 
+@LONG
 def test_many_changes_are_paginated(home, folder):
     watcher = Watcher(home, Prefixes=[folder])
     names = [f"{folder}{number}" for number in range(260)]
@@ -228,6 +229,7 @@ def test_cursors_are_opaque_and_bad_input_is_refused(home):
         assert watcher.poll(**members).code == "ValidationException"
 
 
+@LONG
 def test_a_cursor_does_not_survive_a_restore(regions, folder, tmp_path):
     node = regions.away
     admin_json(node, "operator", "snapshot", "save", tmp_path / "snapshot")
@@ -239,6 +241,7 @@ def test_a_cursor_does_not_survive_a_restore(regions, folder, tmp_path):
     assert watcher.poll().json["ReadAgain"]
 
 
+@LONG
 def test_watchers_have_their_own_limit_and_do_not_delay_shutdown(make_node):
     node = make_node().start(
         options=[*WATCHED, "--connections-max", "3", "--watchers-max", "4", "--shutdown-grace-seconds", "60"]
