@@ -13,6 +13,7 @@ internal import Operator
 internal import Processes
 internal import State
 internal import TLS
+internal import Telemetry
 
 /// Serves operators and clients on a node that has started.
 extension NodeProcess {

@@ -2,7 +2,7 @@ package import API
 internal import Access
 internal import Policies
 package import Secrets
-package import State
+internal import State
 
 /// Evaluates policies to decide whether a replica requested with `ForceOverwriteReplicaSecret` may overwrite an
 /// existing secret in its region.

@@ -36,7 +36,7 @@ struct FunctionRole {
     /// access key stops working.
     ///
     /// - Parameter secret: For a rotation step, the only secret that the credentials may change.
-    func session(for claim: Session.RunnerClaim, until expiresAt: Timestamp, rotating secret: SecretARN?, _ call: Call)
+    func session(for claim: Session.RunnerClaim?, until expiresAt: Timestamp, rotating secret: SecretARN?, _ call: Call)
         throws(APIError) -> NewSession
     {
         var session = Session(

@@ -1,5 +1,5 @@
 internal import CommandLine
-package import Crypto
+internal import Crypto
 internal import FoundationEssentials
 internal import Glibc
 

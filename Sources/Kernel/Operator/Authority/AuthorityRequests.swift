@@ -65,7 +65,7 @@ extension NodeContext {
         // A CA that is not yet valid according to the other nodes' clocks would lock every node out.
         let now = WallClock.seconds
         if let skewedPeer = view.peerStatuses.first(where: {
-            abs(($0.clock.map { $0 / 1_000 } ?? now) - now) > CertificateAuthority.clockSkewSeconds
+            abs($0.clock / 1_000 - now) > CertificateAuthority.clockSkewSeconds
         }) {
             throw CommandFailure(
                 "the clocks of this node and node \(skewedPeer.id) differ by more than five minutes; set them first")

@@ -3,6 +3,8 @@ internal import LMDB
 internal import Node
 internal import State
 
+internal import struct Raft.NodeID
+
 // What an operator sees of a cluster that is below `FeatureLevel.oldestServed`, and so serves no clients.
 
 extension Finding {

@@ -1,7 +1,7 @@
 import ByteCodec
 package import Crypto
 package import Secrets
-package import State
+internal import State
 
 /// Decides whether a forced replica may overwrite a secret in another region.
 ///
