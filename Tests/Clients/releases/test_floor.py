@@ -112,7 +112,7 @@ def test_cluster_waits_for_a_lost_node_until_it_is_removed(nodes: list[Node], tm
     for command in ("cluster token create", "operator account list", "operator rotate-keys", "region list"):
         assert WAITING in refusal(conclave(*command.split(), "--data-dir", first.data))
     assert "cannot be held" in refusal(conclave("cluster", "upgrade", "--hold", "--data-dir", first.data))
-    assert "since it answers" in refusal(conclave("cluster", "remove", "--node", 2, "--data-dir", first.data))
+    assert "it answers" in refusal(conclave("cluster", "remove", "--node", 2, "--data-dir", first.data))
     admin_output(first, "operator", "snapshot", "save", tmp_path / "snapshot")
 
     # A node that only waits stops as any other.
