@@ -107,9 +107,9 @@ def line_mistakes(program: Command, line: str) -> Iterator[str]:
 
 def page_mistakes(program: Command, text: str, known: set[str]) -> Iterator[str]:
     """Yields the errors in a page. A flag without a command must be in `known`, or appear in some command on the same
-    page.
+    page. Code that is ~~struck through~~ is not checked, since the changelog names removed commands that way.
     """
-    lines = list(code(text))
+    lines = list(code(re.sub(r"~~`[^`\n]+`~~", "", text)))
     shown = {flag for line in lines if not line.startswith("--") for flag in re.findall(r"--[\w-]+", line)}
     for line in lines:
         yield from line_mistakes(program, line)

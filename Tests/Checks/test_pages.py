@@ -80,6 +80,9 @@ class PagesTest(unittest.TestCase):
             with self.subTest(text):
                 self.assertEqual(check(text), [f"docs/guide.md: {problem}"])
 
+    def test_only_code_that_is_struck_through_may_name_a_removed_flag(self) -> None:
+        self.assertEqual(check("Write `--new` for ~~`--old`~~."), ["docs/guide.md: no command has --new"])
+
     def test_reference_to_a_missing_heading_is_reported(self) -> None:
         alerts = {"Deploy/alerts.yaml": "runbook: docs/guide.md#one-step"}
         self.assertEqual(check(files=alerts), ["Deploy/alerts.yaml: 'docs/guide.md#one-step' leads nowhere"])
