@@ -17,6 +17,7 @@ from support.node import Node
 from support.regions import AWAY, HOME
 from support.release import FIXTURES, unpack
 from support.reverted_backups import write
+from support.samples.incidents import extra_node
 from support.samples.nodes import FORMER_MEMBER, PEER_PORTS, save_initial_state
 from support.samples.recoveries import wait_for_code
 from support.samples.row_types import row_types
@@ -75,6 +76,9 @@ def recovery_during_held_upgrade(home: Node) -> None:
     (earlier / "recoveries" / "unforwarded-records" / HOME / "data").rename(home.data)
     shutil.rmtree(earlier)
     admin_output(home, "cluster", "upgrade", "--hold")
+    with extra_node(home.start()) as second:
+        join(second, home)
+    home.end()
     recover(home)
 
 
