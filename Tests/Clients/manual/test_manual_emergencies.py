@@ -155,6 +155,9 @@ def test_recovery_from_a_lost_majority_beside_a_newer_backup(make_cluster: Calla
     assert read_token(client) == "only in the backup"
     assert "Backups are resumed" in survivor.confirm(resume.strip(), "resume")
     new = [cluster.site.add_node(number, survivor) for number in (4, 5)]
+    for node in new:
+        node.run(allow_backups)
+        node.wait_until("ok").wait_until_healthy()
     assert read_token(client_for(new[1])) == "only in the backup"
     survivor.wait_until_succeeds("sudo conclave status")
 
