@@ -329,11 +329,11 @@ def test_check_fails_only_if_the_proxy_keeps_a_node_from_its_last_seal(
     stdout_of(operator(node, "seal", "remove", "file"))
     assert check(HTTPS_PROXY=strict) == (1, True)
     assert check(HTTPS_PROXY=strict, NO_PROXY=INSIDE) == check(HTTPS_PROXY=network.proxy.url) == (0, False)
-    cluster.node.stop()
-    assert check(HTTPS_PROXY=strict) == check(HTTPS_PROXY=network.proxy.url) == (0, False)
-    cluster.node.start()
     add_shares(node)
     assert check(HTTPS_PROXY=strict) == (0, True)
+    stdout_of(operator(node, "seal", "remove", "shares"))
+    cluster.node.stop()
+    assert check(HTTPS_PROXY=strict) == check(HTTPS_PROXY=network.proxy.url) == (0, False)
 
 
 def test_kms_seal_and_audit_sink_use_the_proxy_but_syslog_does_not(
