@@ -213,8 +213,8 @@ def test_a_copy_of_the_ca_does_not_make_a_server_trusted(
         (right + own, "not trusted"),
         (own + right, "not trusted"),
         (own, "does not match"),
-        ("text", "--ca-bundle"),
-        (None, "--ca-bundle"),
+        ("text", "offers no CA"),
+        (None, "offers no CA"),
     ):
         other_server.faults[CA_PATH] = lambda offered=offered: json_reply({"certificates": offered})
         assert words in refusal(laptop.run("login", other_server.url, *login_line(server)[1:]))
