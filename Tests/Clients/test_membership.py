@@ -195,9 +195,9 @@ def test_a_removed_node_that_still_votes_starts_and_leaves_after_the_dead_one(st
     """Release 0.9.0 has accepted the removal of the healthy node."""
     case = stored_case("leaving-node")
     stays, leaving, _ = case.nodes
-    leaving_id, dead_id = case.recorded["leaving_id"], case.recorded["dead_id"]
+    dead_id = case.recorded["dead_id"]
     cluster = case.start_cluster(stays, leaving)
-    wait_for_finding(stays, "node-leaving", f"node {leaving_id}")
+    assert f"remove --node {dead_id}" in wait_for_finding(stays, "upgrade-unfinished")["advice"]
     assert leaving.is_running and not (leaving.data / "address").exists()
     cluster.program.remove(stays.data, dead_id)
     assert leaving.process.wait(START_SECONDS) == 0

@@ -77,7 +77,7 @@ def session_by_own_provider(copy: Node, role: str) -> dict:
     has.
     """
     iam = copy.client(service="iam")
-    provider = IdentityProvider(copy.directory, "provider.example.org")
+    provider = IdentityProvider(copy.directory, "copy.example.org")
     arn = iam.create_open_id_connect_provider(Url=provider.url, ClientIDList=["sts.amazonaws.com"])[
         "OpenIDConnectProviderArn"
     ]
@@ -113,7 +113,7 @@ def test_restored_cluster_shares_no_sessions_with_the_original(snapshot):
         environment={"CONCLAVE_JOIN_TOKEN": command_output(copy, "cluster", "token", "create").strip()},
     )
     assert is_accepted(joiner, copy_sessions[0]) and not is_accepted(joiner, before)
-    assert "Rotations are paused" in run(joiner, "cluster", "status").stdout
+    wait_for(lambda: findings_with_code(joiner, "rotation-paused"), START_SECONDS, "the pause", every=0.2)
 
 
 @LONG
@@ -292,7 +292,7 @@ def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save
         command(copy, "rotation", "show", "waiting"),
     ):
         assert result.returncode == 0 and "conclave operator resume" in result.stdout
-    assert "Rotations are paused" in command_output(copy, "cluster", "status")
+    wait_for(lambda: "rotation-paused" in run(copy, "cluster", "status").stdout, START_SECONDS, "the pause", every=0.2)
     assert (
         json.loads(raw_call(copy, "SearchSecrets", Names=["scheduled"]).body)["SecretList"][0]["ClusterPaused"] is True
     )

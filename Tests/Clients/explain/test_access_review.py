@@ -406,7 +406,7 @@ def test_sign_ins_of_0_11_0_leave_the_teams_incomplete(tmp_path):
     with sample_nodes(tmp_path / "regions") as nodes:
         # At the sample's date, two people still have sessions, which name their teams. Others have signed out.
         node = start_at(nodes["primary"], made_at)
-        found = report(on_node(node), *WHO_CAN, "*", "--since", since, "--account", ACCOUNT, status=2)
+        found = report(on_node(node), *WHO_CAN, "*", "--since", since, status=2)
     known = {one["person"] for team in found["teams"] for one in team["people"]}
     unknown = {one["person"] for one in found["people_with_unknown_teams"]}
     assert known and unknown and not known & unknown

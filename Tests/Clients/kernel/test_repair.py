@@ -381,10 +381,11 @@ def test_damaged_majority_does_not_overwrite_the_intact_node_during_an_upgrade(s
     cluster = case.start_cluster(*case.nodes)
     if damage is hide_the_policy:
         assert "The minority answers no clients" in wait_for_finding(bad[0], "state-differs")["text"]
+        wait_for(lambda: guarded.answer(good, guarded.root) != "down", START_SECONDS, "an answer")
         assert guarded.answer(good, guarded.root) == "503" and not any(map(damage_report, cluster.nodes))
         assert verify_results(good)[number] == ("passed", "differs")
         assert good.stop() == 0
-        good.start(wait=False)
+        good.start(same_port=True, wait=False)
         assert (
             wait_for(lambda: guarded.answer(good, guarded.root).replace("down", ""), START_SECONDS, "an answer")
             == "503"

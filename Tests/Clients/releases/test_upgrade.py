@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -15,7 +16,7 @@ from harness.program import read_status
 from support import findings
 from support.admin import admin_output
 from support.cluster import Cluster
-from support.functions import register, rotation
+from support.functions import register
 from support.keys import SHORT
 from support.load import Load
 from support.marks import IS_LONG, LONG
@@ -23,13 +24,13 @@ from support.node import START_SECONDS, Node, executable, new_name, new_token, n
 from support.operator import conclave
 from support.regions import AWAY
 from support.release import LEVEL, RELEASED_LEVEL, VERSION, previous_executable, state_hashes_match
-from support.runner import running_runner
+from support.runner import running_runner, write_credentials
 from support.running import running_cluster
 from support.samples.two_regions import pair_regions, wait_until_delivered
-from support.standby import secret_value, wait_for_value
+from support.standby import wait_for_value
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("kernel", "replicas", "rotation")
+pytestmark = pytest.mark.about("kernel")
 
 
 class Standby(Cluster):
@@ -87,8 +88,10 @@ class Installation:
 
     def __init__(self, primary: Cluster, standby: Cluster, stack: ExitStack) -> None:
         self.primary, self.standby = primary, standby
-        self._client = primary.client()
+        self._client, self._standby_client = primary.client(), standby.client()
         self._function = register(primary.nodes[0])
+        self._runner_key = primary.directory / "runner-key"
+        write_credentials(primary.nodes[0], self._runner_key)
         self._runner = stack.enter_context(ExitStack())
         self.change_runner(previous_executable())
         value = new_value()
@@ -102,7 +105,9 @@ class Installation:
     def change_runner(self, binary: str) -> None:
         self._runner.close()
         folder = self.primary.directory / new_name("runner-")
-        self._runner.enter_context(running_runner(self.primary, folder, uses_test_python=False, binary=binary))
+        self._runner.enter_context(
+            running_runner(self.primary, folder, credentials=self._runner_key, uses_test_python=False, binary=binary)
+        )
 
     @contextmanager
     def rotating(self) -> Iterator[None]:
@@ -111,21 +116,45 @@ class Installation:
         self._client.create_secret(Name=name, SecretString=new_value())
         self._client.rotate_secret(SecretId=name, RotationLambdaARN=self._function, ClientRequestToken=version)
         yield
-        node = self.primary.nodes[0]
-        wait_for(lambda: rotation(node, name)["State"] == "idle", 90, "the rotation", every=0.1)
-        current = self._client.get_secret_value(SecretId=name)
-        assert current["VersionId"] == version
-        wait_for_value(self.standby.nodes[0], name, current["SecretString"])
+        wait_for(lambda: current_version(self._client, name)[0] == version, 90, "the rotation", every=0.2)
+        rotated = current_version(self._client, name)
+        wait_for(lambda: current_version(self._standby_client, name) == rotated, 90, "the standby's copy", every=0.2)
 
-    def change_nodes(self, cluster: Cluster, nodes: list[Node], binary: str) -> None:
-        for node in nodes:
+    def change_nodes(self, cluster: Cluster, binary: str) -> None:
+        for node in cluster.nodes:
             with self.rotating():
-                assert node.stop() == 0, node.log_tail()
-                node.binary = binary
-                node.start(same_port=True, options=SHORT if binary == executable() and not IS_LONG else ())
-                cluster.wait_until_healthy()
-            self.load.goes_on()
-            assert read_status(node.data)["level"] == RELEASED_LEVEL
+                change_release(cluster, node, binary, self.load)
+
+
+def current_version(client: Any, name: str) -> tuple[str, str]:
+    found = client.get_secret_value(SecretId=name)
+    return found["VersionId"], found["SecretString"]
+
+
+def change_release(cluster: Cluster, node: Node, binary: str, load: Load) -> None:
+    """Restarts a node of a cluster whose upgrade is held."""
+    assert node.stop() == 0, node.log_tail()
+    node.binary = binary
+    node.start(same_port=True, options=SHORT if binary == executable() and not IS_LONG else ())
+    cluster.wait_until_healthy()
+    load.goes_on()
+    assert read_status(node.data)["level"] == RELEASED_LEVEL
+
+
+def activate(cluster: Cluster) -> None:
+    first = cluster.nodes[0]
+    assert "nothing to do" in findings.run_advice(findings.wait_for_finding(first, "upgrade-held"))
+    findings.wait_for_no_finding(first, "upgrade-held")
+
+
+def wait_for_state_hashes(cluster: Cluster) -> None:
+    """After a start, a node has no state hash until it applies an entry whose index is a multiple of 64."""
+    wait_for(
+        lambda: all("state_hash" in row for row in read_status(cluster.nodes[-1].data)["nodes"]),
+        START_SECONDS,
+        "each node to hash its state",
+        every=0.2,
+    )
 
 
 def upgrade(node: Node, *options: str) -> str:
@@ -143,56 +172,61 @@ def assert_upgraded(cluster: Cluster) -> None:
 
 
 @pytest.mark.timeout(600)
-def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(primary: Cluster, standby: Cluster) -> None:
+def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(primary: Cluster) -> None:
     old, new = previous_executable(), executable()
     first, *others = primary.nodes
     release = read_status(first.data)["nodes"][0]["version"]
+    assert "held" in upgrade(others[-1], "--hold")
+    load = Load(primary)
+    load.goes_on()
+    change_release(primary, first, new, load)
+    output = upgrade(first)
+    assert f"is at release {release}" in output and "Node 1 has" not in output
+    assert f"Node 2 has release {release}" in output
+    early = conclave("cluster", "upgrade", "--activate", "--data-dir", first.data)
+    assert early.returncode == 1 and f"Node 2 has release {release}" in early.stdout
+    assert "held" in upgrade(first, "--hold")
+    for node in others:
+        change_release(primary, node, new, load)
+    # Every node now runs the new release, so only the hold has kept the leader from activating the upgrade.
+    wait_for(lambda: read_status(first.data)["upgrade_held"], START_SECONDS, "the first node to hear of the hold")
+    assert "--activate" in upgrade(first)
+    for binary in (old, new):
+        for node in primary.nodes:
+            change_release(primary, node, binary, load)
+    activate(primary)
+    load.goes_on()
+    wait_for_state_hashes(primary)
+    load.end()
+    assert_upgraded(primary)
+
+
+@LONG
+@pytest.mark.about("replicas", "rotation")
+@pytest.mark.timeout(900)
+def test_upgrade_and_rollback_with_a_standby_and_a_runner_fail_no_call(primary: Cluster, standby: Cluster) -> None:
+    old, new = previous_executable(), executable()
     with ExitStack() as stack:
         installation = Installation(primary, standby, stack)
         for cluster in (primary, standby):
             assert "held" in upgrade(cluster.nodes[-1], "--hold")
-        installation.change_nodes(primary, [first], new)
-        output = upgrade(first)
-        assert f"is at release {release}" in output and "Node 1 has" not in output
-        assert f"Node 2 has release {release}" in output
-        early = conclave("cluster", "upgrade", "--activate", "--data-dir", first.data)
-        assert early.returncode == 1 and f"Node 2 has release {release}" in early.stdout
-        assert "held" in upgrade(first, "--hold")
-        installation.change_nodes(primary, others, new)
-        installation.change_runner(new)
-        installation.change_nodes(standby, standby.nodes, new)
-        # Everything now runs the new release, so only the hold has kept the leaders from activating the upgrade.
-        for node in (first, standby.nodes[0]):
-            wait_for(lambda node=node: read_status(node.data)["upgrade_held"], START_SECONDS, "the hold to be known")
-            assert "--activate" in upgrade(node)
-
-        # The order lets each release be the primary, the standby and the runner of the other.
-        installation.change_nodes(primary, primary.nodes, old)
-        installation.change_runner(old)
-        installation.change_nodes(standby, standby.nodes, old)
-
+        # This order lets each release be the primary, the standby and the runner of the other.
+        for binary in (new, old):
+            installation.change_nodes(primary, binary)
+            installation.change_runner(binary)
+            installation.change_nodes(standby, binary)
         for cluster in (primary, standby):
-            installation.change_nodes(cluster, cluster.nodes, new)
+            installation.change_nodes(cluster, new)
             with installation.rotating():
-                assert "nothing to do" in findings.run_advice(
-                    findings.wait_for_finding(cluster.nodes[0], "upgrade-held")
-                )
-                findings.wait_for_no_finding(cluster.nodes[0], "upgrade-held")
-            installation.load.goes_on()
+                activate(cluster)
         with installation.rotating():
             installation.change_runner(new)
-        # After a start, a node has no state hash until it applies an entry whose index is a multiple of 64.
-        wait_for(
-            lambda: all(
-                "state_hash" in row for it in (primary, standby) for row in read_status(it.nodes[-1].data)["nodes"]
-            ),
-            START_SECONDS,
-            "each node to hash its state",
-            every=0.2,
-        )
-    wait_until_delivered(first)
-    written = installation.load.written
-    assert {name: secret_value(standby.nodes[0], name) for name in written} == written
+        for cluster in (primary, standby):
+            wait_for_state_hashes(cluster)
+    wait_until_delivered(primary.nodes[0])
+    client = standby.client()
+    for name, value in installation.load.written.items():
+        assert current_version(client, name)[1] == value
     for cluster in (primary, standby):
         assert_upgraded(cluster)
 

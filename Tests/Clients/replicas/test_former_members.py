@@ -439,8 +439,12 @@ def test_majority_outlives_a_survivor_that_0_12_0_has_recovered(stored_case) -> 
     for node in (second, third):
         node.start(wait=False)
     for node in (second, third):
-        wait_for_text(node, SUPERSEDED, "stale reads")
+        wait_for(lambda node=node: "keep its data" in node.log.read_text(), 30, "the word of the recovery")
+    # The majority cannot finish its upgrade without the survivor, so it never serves.
+    for node in (second, third):
+        wait_for_finding(node, "upgrade-unfinished")
         assert node.is_running and "may be deleted" not in node.log.read_text()
+        assert not (node.data / "address").exists()
 
 
 @LONG

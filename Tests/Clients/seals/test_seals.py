@@ -270,8 +270,8 @@ def test_old_keyring_takes_a_second_seal(tmp_path, request):
     node = Node(tmp_path)
     node.secret_access_key = (tmp_path / "access-key").read_text()
     request.addfinalizer(node.end)
-    stdout_of(operator(node.start(), "seal", "test", shares=add_shares(node)))
-    stdout_of(operator(node, "seal", "test", "file"))
+    stdout_of(operator(node.start(), "seal", "check", shares=add_shares(node)))
+    stdout_of(operator(node, "seal", "check", "file"))
 
 
 @LONG

@@ -51,7 +51,7 @@ def restart_on_day(nodes: list[Node], days: float) -> None:
     for node in nodes:
         clock = Clock(node.directory / "clock")
         clock.jump(int(days * DAY))
-        environment = clock.environment() | {"LD_PRELOAD": f"{_true_timers(node.directory)}:{LIBRARY}"}
+        environment = clock.environment() | {"LD_PRELOAD": f"{true_timers(node.directory)}:{LIBRARY}"}
         node.start(same_port=True, environment=environment, skew=timedelta(days=days), through=["env"], wait=False)
     wait_until_served(nodes)
 
@@ -69,7 +69,7 @@ def wait_until_served(nodes: list[Node]) -> None:
     wait_for(lambda: all(map(serves, nodes)), START_SECONDS, "every node to serve", every=0.1)
 
 
-def _true_timers(directory: Path) -> Path:
+def true_timers(directory: Path) -> Path:
     """Builds a library that keeps libfaketime from shifting timers, after which a sleeping task would never wake."""
     library = directory / "true-timers.so"
     source = """#include <sys/syscall.h>
@@ -85,7 +85,7 @@ def _true_timers(directory: Path) -> Path:
 def shifted_executable(directory: Path, days: float) -> str:
     """Returns a program that runs `conclave` with its clock `days` ahead."""
     script = directory / f"conclave-day-{days}"
-    variables = f"LD_PRELOAD={_true_timers(directory)}:{LIBRARY} FAKETIME={int(days * DAY):+d} DONT_FAKE_MONOTONIC=1"
+    variables = f"LD_PRELOAD={true_timers(directory)}:{LIBRARY} FAKETIME={int(days * DAY):+d} DONT_FAKE_MONOTONIC=1"
     script.write_text(f'#!/bin/sh\nexec env {variables} env {shlex.quote(executable())} "$@"\n')
     script.chmod(0o700)
     return str(script)

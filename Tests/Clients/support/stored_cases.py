@@ -7,6 +7,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from harness.network import free_ports
 from support.cluster import Cluster
 from support.findings import WATCHED
 from support.node import Node
@@ -27,7 +28,7 @@ class StoredCase:
         cluster = Cluster(self.folder)
         cluster.nodes += self.nodes
         for node in nodes:
-            node.start(wait=False)
+            node.start(same_port=True, wait=False)
         return cluster
 
 
@@ -40,6 +41,7 @@ def open_case(name: str, folder: Path) -> Iterator[StoredCase]:
         nodes = []
         for row in recorded["nodes"]:
             node = Node(folder / row["name"], region=row["region"], peer_address=row["peer_address"], options=WATCHED)
+            (node.port,) = free_ports(1)
             node.secret_access_key = SECRET_ACCESS_KEY
             use_backup(node)
             stack.callback(node.end)

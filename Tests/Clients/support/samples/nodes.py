@@ -12,6 +12,7 @@ from pathlib import Path
 
 from harness.clock import LIBRARY
 from support.admin import admin_output
+from support.clock import true_timers
 from support.node import Node
 from support.regions import AWAY, HOME
 from support.waiting import wait_for
@@ -100,6 +101,10 @@ def save_initial_state(node: Node) -> None:
 def start_at(node: Node, moment: float) -> Node:
     """Starts the node with its clock set back to a Unix time. Needs libfaketime."""
     seconds = int(moment - time.time())
-    environment = {"LD_PRELOAD": LIBRARY, "FAKETIME": f"{seconds:+d}", "DONT_FAKE_MONOTONIC": "1"}
+    environment = {
+        "LD_PRELOAD": f"{true_timers(node.directory)}:{LIBRARY}",
+        "FAKETIME": f"{seconds:+d}",
+        "DONT_FAKE_MONOTONIC": "1",
+    }
     # `start_with_fake_clock` explains `env`.
     return node.start(environment=environment, skew=timedelta(seconds=seconds), through=["env"])
