@@ -128,7 +128,7 @@ final class LogGenerator {
             keyTerm: keyring.currentTerm, basis: try store.committedIndex(), level: level, command: command)
         if chance(30) { mutation.origin = auditOrigin() }
         if mutation.id.low.isMultiple(of: 20) { mutation.steadyTime = now.adding(days: -30) }
-        // No caller proposes the steps of a key rotation, so they have no permit. The first commands must not be refused.
+        // No caller proposes the steps of a key rotation, so they have no permit. Nor has the cluster's setup.
         if mayInterrupt, !(command.value is RekeyCommand), chance(10) {
             mutation.permit = Permit(accountRevisions: [try accountRevision()])
         }
