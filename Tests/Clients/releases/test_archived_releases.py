@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.network import free_ports
 from support.admin import admin_output, cluster_status
 from support.marks import LONG
 from support.node import Node
@@ -58,6 +59,7 @@ def test_archived_data_directory_snapshot_and_backup_open_whole(release: Path, t
 
     def new_node(name: str, data: Path | None = None) -> Node:
         node = Node(tmp_path / name, region=made["region"], data=data, log_level="info")
+        node.peer_address = f"127.0.0.1:{free_ports(1)[0]}"
         node.account, node.access_key_id = made["account"], made["access_key_id"]
         node.secret_access_key = made["secret_access_key"]
         return node

@@ -303,6 +303,10 @@ def test_old_regions_know_their_failover_client_at_the_date_of_the_sample(scenar
 @SINCE_LEVEL_12
 def test_old_personal_login_rotates_when_its_old_grant_is_revoked(scenario: Scenario) -> None:
     (home,) = scenario("personal-login")
-    grants.access(home.start(), "revoke", "--user", "reader", "--read", LOGIN)
-    function = home.client().describe_secret(SecretId=LOGIN)["RotationLambdaARN"]
+    function = home.start().client().describe_secret(SecretId=LOGIN)["RotationLambdaARN"]
+    # The login has no password that the user could know until its first rotation.
+    home.client().rotate_secret(SecretId=LOGIN)
+    for _ in functions.STEPS:
+        functions.Invocation(home, function).perform_step('{"username": "person", "password": "known"}').end()
+    grants.access(home, "revoke", "--user", "reader", "--read", LOGIN)
     assert functions.Invocation(home, function).event["Step"] == "createSecret"

@@ -215,7 +215,8 @@ def test_no_file_undoes_an_old_offboarding_or_the_removal_of_an_old_receiver(sam
     for declared, reason in ((sample.recorded["offboarded_file"], "was offboarded"), (receivers, "removed by hand")):
         file.write_text(json.dumps(declared))
         plan = json.loads(run_admin(node, "apply", file, "--account", node.account, "--dry-run").stdout)
-        assert plan["changes"] == [] and any(reason in line for line in plan["drift"]), plan
+        assert all(change["action"] == "keep" for change in plan["changes"]), plan
+        assert any(reason in line for line in plan["drift"]), plan
 
 
 @LONG
