@@ -2,7 +2,7 @@
 name: conclave
 
 x-node: &node
-  image: ${CONCLAVE_IMAGE:-conclave:0.13.0}
+  image: ${CONCLAVE_IMAGE:-conclave:0.14.0}
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
@@ -58,7 +58,7 @@ services:
   # Runs the functions that rotate secrets. It needs a key, and so starts only when asked for.
   runner:
     profiles: [runner]
-    image: ${CONCLAVE_RUNNER_IMAGE:-conclave-runner:0.13.0}
+    image: ${CONCLAVE_RUNNER_IMAGE:-conclave-runner:0.14.0}
     command: [function, runner, --work-dir=/var/cache/conclave-runner]
     restart: unless-stopped
     init: true

@@ -33,7 +33,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: conclave
-          image: &image conclave:0.13.0
+          image: &image conclave:0.14.0
           args:
             - operator
             - init

@@ -9,10 +9,10 @@ resources: [nodes.yaml, services.yaml, network.yaml]
 images:
   - name: conclave
     newName: conclave
-    newTag: 0.13.0
+    newTag: 0.14.0
   - name: conclave-runner
     newName: conclave-runner
-    newTag: 0.13.0
+    newTag: 0.14.0
 replicas:
   - name: conclave
     count: 3

@@ -56,7 +56,7 @@ spec:
               app.kubernetes.io/name: conclave
       containers:
         - name: conclave
-          image: conclave:0.13.0
+          image: conclave:0.14.0
           env:
             - name: POD_NAME
               valueFrom:

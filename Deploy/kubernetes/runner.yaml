@@ -35,7 +35,7 @@ spec:
         fsGroup: 65531
       containers:
         - name: runner
-          image: conclave-runner:0.13.0
+          image: conclave-runner:0.14.0
           # A volume's own directory belongs to root.
           args: [function, runner, --work-dir=/var/cache/conclave-runner/work]
           env:
