@@ -437,14 +437,20 @@ def test_majority_outlives_a_survivor_that_0_12_0_has_recovered(stored_case) -> 
     survivor, second, third = stored_case("recovered-survivor").nodes
     survivor.start()
     for node in (second, third):
-        node.start(wait=False)
+        node.start(same_port=True, wait=False)
     for node in (second, third):
         wait_for(lambda node=node: "keep its data" in node.log.read_text(), 30, "the word of the recovery")
-    # The majority cannot finish its upgrade without the survivor, so it never serves.
+    # The majority cannot finish its upgrade without the survivor, so it does not serve.
     for node in (second, third):
         wait_for_finding(node, "upgrade-unfinished")
         assert node.is_running and "may be deleted" not in node.log.read_text()
         assert not (node.data / "address").exists()
+    command_output(second, "cluster", "remove", "--node", "1")
+    for node in (second, third):
+        node.wait_for_start((node.data / "address").exists)
+        wait_for_text(node, SUPERSEDED, "stale reads")
+        assert_refuses_clients(node)
+    assert secret_value(second, "late", is_stale=True) == "only here"
 
 
 @LONG
