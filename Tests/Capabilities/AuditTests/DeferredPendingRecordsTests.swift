@@ -206,7 +206,6 @@ struct DeferredPendingRecordsTests {
         let encoded = clearing.encode()
         #expect(encoded.reversed().starts(with: expected.joined().reversed()))
         #expect(try Mutation(decoding: encoded.span.bytes) == clearing)
-        #expect(command.level == .v0_8 && clearingAnchor(of: [], after: 0).command.level == .v0_5)
     }
 
     @Test("only one anchor is in flight, and receipts wait for a confirmed anchor")

@@ -128,12 +128,6 @@ struct KeyLifecycleTests {
         #expect(try store.kms.signingMaterial(of: signingKey.id) == nil)
     }
 
-    @Test func `a signing key is refused until the upgrade is complete`() async throws {
-        let upgrading = try TestService(level: .v0_11)
-        let answer = try await upgrading.kms("CreateKey", ["KeySpec": "HMAC_256", "KeyUsage": "GENERATE_VERIFY_MAC"])
-        #expect(answer.refusal.type == "UnsupportedOperationException")
-    }
-
     @Test func `a disabled key stops decrypting, even a value that was just read`() async throws {
         let body = #"{"SecretId":"s"}"#
         #expect(try await service.call("GetSecretValue", json: body).status == 200)

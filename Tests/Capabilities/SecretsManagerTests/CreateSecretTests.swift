@@ -54,16 +54,6 @@ struct CreateSecretTests {
     }
 
     @Test(arguments: [
-        "11111111-2222-3333-4444-555555555555", "mrk-1234abcd12ab34cd56ef1234567890ab", "alias/a/b_c-d",
-        "arn:aws:kms:eu-west-1:210987654321:key/11111111-2222-3333-4444-555555555555", "arn:aws-cn:kms:cn-north-1:123456789012:alias/x",
-    ])
-    func `every form of a key's name is kept until every node knows KMS`(_ key: String) async throws {
-        let service = try TestService(level: .v0_5)
-        try await service.create("s", "v", ["KmsKeyId": key])
-        #expect(try await service.ok("DescribeSecret", ["SecretId": "s"]).string("KmsKeyId") == key)
-    }
-
-    @Test(arguments: [
         "a key", "alias/", "alias/a b", "key/123", "arn:aws:kms:us-east-1:123456789012:key/", "arn:aws:s3:us-east-1:123456789012:key/a",
         "arn:aws:kms:us-east-1:1234:key/a", "arn:aws:kms::123456789012:key/a", "x\u{0}y", "schlüssel",
     ])

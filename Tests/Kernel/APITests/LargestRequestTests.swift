@@ -22,8 +22,8 @@ struct LargestRequestTests {
         "{" + members.map { "\(escaped($0.0)):\($0.1)" }.joined(separator: ",") + "}"
     }
 
-    /// Builds a CreateSecret request with every field at its maximum length, the maximum number of tags, and every
-    /// character escaped. A `KmsKeyId` this long is accepted only below level `v0_6`.
+    /// Builds a CreateSecret request with every free text at its maximum length, the maximum number of tags, and every
+    /// character escaped.
     private func request(_ value: (name: String, text: String)) -> String {
         func letters(_ count: Int, _ letter: String = "🔑") -> String { String(repeating: letter, count: count) }
         let tags = (0..<50).map {
@@ -32,13 +32,13 @@ struct LargestRequestTests {
         return object([
             ("Name", escaped(letters(512, "n"))), ("ClientRequestToken", escaped(letters(64, "t"))),
             ("Description", escaped(letters(2_048))),
-            ("KmsKeyId", escaped(letters(2_048, "k"))), (value.name, escaped(value.text)),
+            ("KmsKeyId", escaped("alias/aws/secretsmanager")), (value.name, escaped(value.text)),
             ("Tags", "[\(tags.joined(separator: ","))]"),
         ])
     }
 
     @Test func `a value of 64 KiB in escape sequences is stored`() async throws {
-        let service = try TestService(level: .v0_5)
+        let service = try TestService()
         let value = String(repeating: "v", count: 65_536)
         let body = request(("SecretString", value))
         #expect(body.utf8.count > 600_000)
@@ -52,7 +52,7 @@ struct LargestRequestTests {
         // 21,845 groups of three bytes, and one byte more.
         let body = request(("SecretBinary", String(repeating: "QUJD", count: 21_845) + "QQ=="))
         #expect(body.utf8.count > 750_000)
-        let created = try await TestService(level: .v0_5).call("CreateSecret", json: body)
+        let created = try await TestService().call("CreateSecret", json: body)
         #expect(created.status == 200, "\(created.refusal)")
     }
 }

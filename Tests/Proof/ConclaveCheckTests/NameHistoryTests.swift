@@ -21,8 +21,6 @@ struct NameHistoryTests {
         create(1)
         create(2, done: false)
         act("delete")
-        // The first release refused it.
-        act("delete", done: false)
         act("delete")
         look("deleted", 1)
         create(3, done: false)

@@ -44,13 +44,12 @@ final class TestService: Sendable {
     }
 
     /// - Parameters:
-    ///   - level: The cluster's feature level.
     ///   - logger: Receives the responder's log line for each request.
     ///   - wrap: Wraps the log that operations use, so that a test can intercept it.
     ///   - makeComponents: Creates the components that the services require. A capability's own method needs a running
     ///     node, and there is none here.
     init(
-        schema: Schema, offering offered: [Service], level: FeatureLevel, logger: Logger?,
+        schema: Schema, offering offered: [Service], logger: Logger?,
         wrap: (MemoryLog) -> any ReplicatedLog,
         makeComponents: (StateStore, MemoryLog, Clock, Logger) -> [any Component]
     ) throws {
@@ -73,7 +72,7 @@ final class TestService: Sendable {
             .putAccessKey(PutAccessKey(id: Self.accessKeyID, wrappedSecret: wrapped, isActive: true)),
         ]
         try store.environment.write { [store] txn in
-            try store.passMembership([], level: level, at: 1, term: 0, in: &txn)
+            try store.passMembership([], level: .newest, at: 1, term: 0, in: &txn)
             for (index, command) in first.enumerated() {
                 let mutation = Mutation(account: account, at: clock.now, keyTerm: keyring.currentTerm, command: command)
                 _ = try store.apply(mutation, at: UInt64(index + 2), in: &txn)

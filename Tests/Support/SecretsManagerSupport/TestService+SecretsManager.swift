@@ -32,7 +32,7 @@ extension TestService {
     ///
     /// - Parameter extra: A test service to offer in addition.
     convenience init(
-        level: FeatureLevel = .newest, otherState: [StateDescription] = [], logger: Logger? = nil,
+        otherState: [StateDescription] = [], logger: Logger? = nil,
         extra: (service: Service, component: any Component)? = nil,
         wrap: (MemoryLog) -> any ReplicatedLog = { $0 }
     ) throws {
@@ -41,7 +41,7 @@ extension TestService {
             + SecretsManagerCapability.services
         if let extra { offered.append(extra.service) }
         try self.init(
-            schema: .secretsManager(and: otherState), offering: offered, level: level, logger: logger, wrap: wrap
+            schema: .secretsManager(and: otherState), offering: offered, logger: logger, wrap: wrap
         ) {
             store, log, clock, quiet in
             let applier = log.applier

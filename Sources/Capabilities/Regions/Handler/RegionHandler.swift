@@ -75,7 +75,8 @@ package struct RegionHandler: Sendable {
         let probe = IncumbentProbe(localCluster: localCluster, record: .unpaired(dialled), group: group)
         guard try await !probe.findsLevelTooLow() else {
             throw CommandFailure(
-                "nothing is paired here: region '\(region)' \(RegionLinkFailure.levelTooLow); upgrade it, and pair again"
+                "nothing is paired here: region '\(region)' \(RegionLinkFailure.levelTooLow); there, run "
+                    + "'conclave region remove' for this region and upgrade, then pair again with a new token"
             )
         }
         let configuredEndpoints = ConfiguredEndpoints(remote: endpoints, local: ownEndpoints)

@@ -106,7 +106,7 @@ package struct RegionFacts: Codable, Equatable, Sendable {
     /// True if an account is contested, and follows a region that this one has taken over from; otherwise nil.
     package var followsFormerPrimary: Bool?
     package var primary: Primary?
-    /// Always true. Release 0.13.0 warns about a region that omits it.
+    /// True, except in facts that were stored before release 0.12.0.
     package var supportsFailoverByName: Bool?
     /// Facts that were stored before release 0.12.0 lack this and ``keys``.
     package var certificate: CertificateFacts?

@@ -31,12 +31,20 @@ extension StandbyComparison {
     }
 
     private var uncheckedNodeWarnings: [StandbyReport.Item] {
-        (standby.facts?.unavailableNodes ?? []).map {
+        // Facts that were stored before release 0.12.0 say nothing of certificates and keys.
+        let outdated = [primary, standby].filter { $0.facts != nil && $0.facts?.supportsFailoverByName != true }.map {
             warning(
-                .unchecked, fixIn: standby,
-                "The certificate of \($0) in \(standby.region) was not checked, because the node is down or sealed.",
-                "Start or unseal the node, and repeat the check.")
+                .unchecked, fixIn: $0,
+                "The certificate and KMS keys of \($0.region) were not checked, because it has not reported them.",
+                "Upgrade that region, and repeat the check.")
         }
+        return outdated
+            + (standby.facts?.unavailableNodes ?? []).map {
+                warning(
+                    .unchecked, fixIn: standby,
+                    "The certificate of \($0) in \(standby.region) was not checked, because the node is down or sealed.",
+                    "Start or unseal the node, and repeat the check.")
+            }
     }
 
     private var trustWarnings: [StandbyReport.Item] {

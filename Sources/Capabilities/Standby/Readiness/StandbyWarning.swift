@@ -29,8 +29,8 @@ package enum StandbyWarning: String, FindingCode {
                 fix: "Add the name to `tls-names`, or to your own certificate, on every node of the standby.")
         case .unchecked:
             Self.checkEntry(
-                "A node of the standby is down or sealed, so the names in its certificate are unknown.",
-                fix: "Start or unseal the node, and repeat the check.")
+                "A node of the standby is down or sealed, or a region has not reported its certificate.",
+                fix: "Start or unseal the node, or upgrade the region, and repeat the check.")
         case .untrusted:
             Self.checkEntry(
                 "The standby's CA is not valid now, or only one region has a certificate of your own.",

@@ -42,7 +42,13 @@ extension Finding {
 extension NodeContext {
     /// Returns why a node that has not started its capabilities waits: for the upgrade, or only to catch up.
     package func reasonToWait() async throws -> Finding {
-        Finding.upgradeNeeded(try await status()) ?? .nodeStarting(member.node.id.raw)
+        guard var finding = Finding.upgradeNeeded(try await status()) else { return .nodeStarting(member.node.id.raw) }
+        if let successor = store.recoveryContact.facts.departedNode {
+            finding.advice =
+                "'conclave cluster recover' has made node \(successor) the successor of this cluster, so treat it as lost. "
+                + "Keep this node's data, which may have the only copy of some writes. \(finding.advice)"
+        }
+        return finding
     }
 }
 

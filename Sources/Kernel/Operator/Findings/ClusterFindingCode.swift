@@ -104,14 +104,17 @@ package enum ClusterFindingCode: String, FindingCode {
         case .upgradeUnfinished:
             FindingEntry(
                 .warning, fixTouches: .thisCluster, concernsStandby: false,
-                meaning: "The nodes run different releases. It is only advice if the releases have the same features.",
+                meaning: """
+                    The nodes run different releases. It is only advice if the releases have the same features, and \
+                    critical while the nodes [wait to upgrade old data](docs/run/upgrade.md#open-an-older-releases-data).
+                    """,
                 fix: "[Upgrade](docs/run/upgrade.md#upgrade-a-cluster) the others.")
         case .upgradeHeld:
             FindingEntry(
                 .warning, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
                     You have [held the upgrade](docs/run/upgrade.md#hold-an-upgrade). It is only advice if no upgrade \
-                    waits.
+                    waits, and critical if the nodes cannot serve without it.
                     """,
                 fix: "Run `conclave cluster upgrade --activate`.")
         case .clusterIsCopy:

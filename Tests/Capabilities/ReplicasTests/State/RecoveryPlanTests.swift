@@ -144,6 +144,9 @@ struct RecoveryPlanTests {
         if !wasReplicated { try scene.standby.create("s", "own", suffix: "Own123") }
         for region in [scene.copy, scene.home] {
             try region.create("s", "one", replicas: ReplicaRequest([.init(region: "b")]))
+            // The two stand for one cluster, so the home has sent what the copy has.
+            let checkpoint = try scene.standby.store.comparisons.checkpoint(.received, of: "a")
+            _ = try region.fixture.apply(Command(ComparisonCommand.recordSentCheckpoint(region: "b", checkpoint)))
             try TestDelivery.all(from: region, to: scene.standby)
         }
         if wasReplicated {

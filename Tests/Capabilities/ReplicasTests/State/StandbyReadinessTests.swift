@@ -15,6 +15,7 @@ struct StandbyReadinessTests {
         changing change: (inout StandbyComparison.Side, inout StandbyComparison.Side) -> Void = { _, _ in }
     ) -> StandbyComparison {
         var facts = RegionFacts(features: RegionFeatures(forwardsAuditTrail: true), sharesAccounts: true)
+        facts.supportsFailoverByName = true
         var standby = StandbyComparison.Side(region: "b", facts: facts)
         facts.primary = RegionFacts.Primary(
             rulesDigest: KeyReport.digest(of: Self.rules).hex, isBackfilling: false, pendingChanges: 0, lagSeconds: 0,
@@ -22,6 +23,12 @@ struct StandbyReadinessTests {
         var primary = StandbyComparison.Side(region: "a", facts: facts)
         change(&primary, &standby)
         return StandbyComparison(primary: primary, standby: standby, rules: Self.rules, localRegion: "b")
+    }
+
+    @Test("stored facts without a certificate and keys are reported as unchecked")
+    func oldFacts() {
+        let report = comparison { primary, _ in primary.facts?.supportsFailoverByName = nil }.report
+        #expect(report.warnings.map(\.code) == ["standby-certificate-unchecked"])
     }
 
     @Test("missing, stale or outdated facts never mean ready")

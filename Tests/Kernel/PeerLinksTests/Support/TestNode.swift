@@ -105,7 +105,7 @@ final class TestNode: Sendable {
         let transport = try await loop.submit {
             var configuration = PeerTransportConfiguration(
                 identity: TestCluster.identity(id, cluster: cluster), listenHost: "127.0.0.1", listenPort: port.number, buildVersion: release)
-            configuration.acceptsBuildVersion = { $0 == "test" || $0 == release }
+            configuration.acceptsBuildVersion = { $0 != "0.1" || release == "0.1" }
             configuration.protocolVersions = versions
             configuration.limits = limits
             return try PeerTransport(
