@@ -1,6 +1,5 @@
 internal import Encodings
 
-
 /// Recognizes host names and addresses that can only refer to this machine.
 package enum LoopbackHost {
     /// Whether a `Host` header names this machine, with or without a port.

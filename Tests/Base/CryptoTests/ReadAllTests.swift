@@ -5,19 +5,22 @@ import Testing
 
 @Suite("Reading a whole file or pipe")
 struct ReadAllTests {
-    /// Returns the reading end of a pipe that holds `bytes` and has no writer.
-    private func filledPipe(_ bytes: [UInt8]) -> CInt {
+    /// Returns a stream without a size that holds `bytes` and then ends. Unlike a pipe's, a socket's end does not depend
+    /// on the descriptors of other tests' children.
+    private func filledStream(_ bytes: [UInt8]) -> CInt {
         var ends: [CInt] = [-1, -1]
-        precondition(pipe(&ends) == 0 && write(ends[1], bytes, bytes.count) == bytes.count, "the pipe takes the bytes")
+        let type = CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
+        precondition(socketpair(AF_UNIX, type, 0, &ends) == 0 && write(ends[1], bytes, bytes.count) == bytes.count)
+        shutdown(ends[1], CInt(SHUT_WR))
         close(ends[1])
         return ends[0]
     }
 
-    @Test("a pipe is read up to exactly the limit", arguments: [0, 1, 4_096, 4_097, 4_098, 8_000])
+    @Test("a stream is read up to exactly the limit", arguments: [0, 1, 4_096, 4_097, 4_098, 8_000])
     func limit(count: Int) throws {
         let bytes = (0..<count).map { UInt8($0 % 251) }
-        let fitting = filledPipe(bytes)
-        let overlong = filledPipe(bytes + [0])
+        let fitting = filledStream(bytes)
+        let overlong = filledStream(bytes + [0])
         defer { for descriptor in [fitting, overlong] { close(descriptor) } }
         let content = try SecretBytes.readAll(from: fitting, byteCountMax: count)
         #expect(content.withUnsafeBytes { Array($0) } == bytes)

@@ -13,7 +13,8 @@ import Testing
 struct ReceiveInvocationsTests {
     private func receive(_ service: TestService, from client: DisconnectNotifier) async throws -> TestAnswer {
         try await service.begin(
-            target: "Conclave.ReceiveInvocations", of: "conclave", ["ReceiptId": newToken()], from: client
+            target: "Conclave.ReceiveInvocations", of: "conclave",
+            ["ReceiptId": newToken(), "SupportsLoginShapes": true], from: client
         ).get()
     }
 

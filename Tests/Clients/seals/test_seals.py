@@ -67,7 +67,7 @@ def test_shares_entered_one_at_a_time_open_a_node(single_node, tmp_path):
     old = add_shares(single_node, "old")
     shares = add_shares(single_node)
     stdout_of(operator(single_node, "seal", "remove", "old"))
-    for command in ("test", "remove"):
+    for command in ("check", "remove"):
         assert shares[0] not in refusal(operator(single_node, "seal", command, shares[0]))
     assert "Each share is right" in stdout_of(operator(single_node, "seal", "check", shares=shares[:1]))
     assert "opens this node" in stdout_of(operator(single_node, "seal", "check", shares=shares[1:]))

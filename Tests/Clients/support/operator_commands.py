@@ -105,7 +105,7 @@ LEFT_OUT = {
 }
 # The same for whole sections of the help, and for the commands whose options are a node's settings.
 LEFT_OUT_SECTIONS = re.compile(r"From another machine|Filters|S3")
-SETTINGS_COMMANDS = {"serve", "operator check"}
+SETTINGS_COMMANDS = {"serve", "operator check", "check"}
 # This command only reads, and runs until it is interrupted.
 ENDLESS = ("audit", "tail")
 

@@ -44,7 +44,7 @@ struct NodeTests {
         let nodes = try await cluster.startAll()
         for (number, node) in zip(UInt64(1)..., nodes) {
             var (unknown, again) = (cluster.mutation(100 + number), cluster.mutation(200 + number))
-            unknown.command = .migrate
+            unknown.command = State.Command(NewestCommand())
             again.account = cluster.mutation(number).account
             let results = Mutex<[Int: Result<Outcome, ProposalFailure>]>([:])
             node.propose(together: [cluster.mutation(number), unknown, again]) { place, result in results.withLock { $0[place] = result } }

@@ -157,14 +157,14 @@ class History:
         elif all(change.outcome == Outcome.EXPIRED for change in matching):
             matching[0].outcome = Outcome.ACKNOWLEDGED
             matching[0].ancestors = frozenset(self.changes[fact])
-            yield Violation(Check.LATE_EFFECT, fact.item, serves, frozenset(["stall"]), matching[0].cluster)
+            yield Violation(Check.LATE_EFFECT, fact.item, serves, frozenset(["stall"]))
         elif before and all(change.cluster in self.copies for change in matching):
             production = self._served.keys() - self.copies
             resumes = frozenset(
                 r.command for r in self.recoveries if (r.source, r.target) == (matching[0].cluster, cluster)
             )
             if cluster in production and not any(self.has_served(other, fact, value) for other in production):
-                yield Violation(Check.COPY_WRITE_SERVED, fact.item, serves, resumes, matching[0].cluster)
+                yield Violation(Check.COPY_WRITE_SERVED, fact.item, serves, resumes)
         later = [change for change in matching if any(may_follow(change, earlier) for earlier in before)]
         self._current[cluster][fact] = later or matching
         self._served[cluster].append((fact, value))
