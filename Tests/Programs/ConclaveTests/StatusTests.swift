@@ -115,6 +115,16 @@ struct StatusTests {
         #expect(shown.split(separator: "\n").count(where: { $0.contains("looks for a leader") }) == 3)
     }
 
+    @Test("a node whose release cannot run beside this one is named", arguments: [("0.12.0", true), ("0.13.0", false)])
+    func tooOldNode(version: String, isTooOld: Bool) {
+        var node = row(1, .leader, leader: 1)
+        node.version = version
+        let status = ClusterStatus(
+            clusterID: "c", region: "r", node: 1, leader: 1, term: 1, nodes: [node], health: .healthy,
+            level: FeatureLevel.v0_12.rawValue, keys: .idle)
+        #expect((UpgradeReport(status).tooOldNode != nil) == isTooOld)
+    }
+
     @Test("a hold is reported even before an upgrade starts")
     func hold() {
         func text(held: Bool, migrating: Bool = false) -> String {

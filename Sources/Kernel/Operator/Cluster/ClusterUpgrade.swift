@@ -17,7 +17,7 @@ extension ClusterCommands {
         @OptionGroup var node: LocalNodeOptions
         @Flag(
             help:
-                "Keep a rollback possible until --activate. Also works while this node is stopped, or runs the old release."
+                "Keep a rollback possible until --activate. Also works while this node is stopped, or runs the release before."
         )
         var hold = false
         @Flag(
@@ -54,6 +54,11 @@ extension ClusterCommands {
                 FileHandles.print(json)
             } else if let finding = Finding.upgradeNeeded(status) {
                 FileHandles.print("\(finding.text)\n\(try node.directory.fillingIn(finding.advice))\n")
+            } else if let node = report.tooOldNode {
+                FileHandles.print(
+                    "Node \(node.id) runs release \(node.version), which cannot run beside this one. "
+                        + "The upgrade is \(status.upgradeHeld ? "held" : "not held"). \(UpgradeReport.adviceForOldRelease)\n"
+                )
             } else {
                 FileHandles.print(success + report.text)
             }
@@ -64,7 +69,7 @@ extension ClusterCommands {
             guard let level, level < .oldestServed else { return }
             throw CommandFailure(
                 "the upgrade cannot be held at release \(level.release ?? ""), where this release cannot serve; "
-                    + "to keep a way back, save a snapshot first")
+                    + "to keep a way back, save a snapshot first: conclave operator snapshot save --help")
         }
 
         /// Returns nil if no node runs here. A node that runs but does not respond is an error, because it would not
@@ -98,6 +103,12 @@ extension ClusterCommands {
 
 /// Describes the progress of an upgrade for an operator.
 struct UpgradeReport {
+    static let adviceForOldRelease =
+        "To avoid downtime, upgrade to release \(FeatureLevel.oldestServed.release ?? "") first. Otherwise save a "
+        + "snapshot, stop all nodes, and start them with this release, after which there is no rollback."
+
+    /// A node that answers with a release whose links this one refuses.
+    let tooOldNode: ClusterStatus.NodeRow?
     private let level: FeatureLevel
     /// The highest level that any node supports.
     private let targetLevel: FeatureLevel
@@ -115,6 +126,7 @@ struct UpgradeReport {
         let highestLevel = status.nodes.map(supportedLevel).max() ?? .v0_1
         level = FeatureLevel(rawValue: status.level)
         self.targetLevel = highestLevel
+        tooOldNode = status.nodes.first { $0.isReachable && !FeatureLevel.oldestServed.isSupported(to: $0.version) }
         outdatedNodes = status.nodes.filter { supportedLevel($0) < highestLevel }
         newestVersion = status.nodes.first { supportedLevel($0) == highestLevel }?.version ?? ""
         isHeld = status.upgradeHeld

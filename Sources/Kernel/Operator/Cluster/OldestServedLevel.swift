@@ -20,10 +20,11 @@ extension Finding {
             } else if let first = silent.first {
                 (
                     "It waits for \(ClusterFindings.describeNodes(silent.map(\.id))), which must run this release.",
-                    "Stop every node that runs an older release, and start all nodes with this one. "
-                        + (status.hasAnsweringMajority
-                            ? "If node \(first.id) is lost: conclave cluster remove --node \(first.id) --data-dir DIRECTORY"
-                            : "If they are lost for good: conclave cluster recover --help")
+                    status.hasAnsweringMajority
+                        ? "Start every node with this release. If node \(first.id) is lost: "
+                            + "conclave cluster remove --node \(first.id) --data-dir DIRECTORY"
+                        : "If the others still serve with an older release, you can put that back on this node. "
+                            + "\(UpgradeReport.adviceForOldRelease) If they are lost for good: conclave cluster recover --help"
                 )
             } else {
                 (
@@ -34,7 +35,7 @@ extension Finding {
         return Finding(
             status.upgradeHeld ? ClusterFindingCode.upgradeHeld : .upgradeUnfinished, severity: .critical,
             text:
-                "The cluster serves no clients until its upgrade from release \(level.release ?? "") is finished. \(cause)",
+                "This node serves no clients until its upgrade from release \(level.release ?? "") is finished. \(cause)",
             advice: advice, gracePeriod: .seconds(3))
     }
 }
@@ -64,7 +65,7 @@ extension DataDirectory {
         }
         throw CommandFailure(
             "the upgrade is held at release \(level.release ?? ""), where this release cannot serve, and nothing was "
-                + "changed; start the previous release again, or give up the rollback: "
+                + "changed; start the release that this node ran before, or give up the rollback on each stopped node: "
                 + commandLine("cluster upgrade --activate"))
     }
 }
