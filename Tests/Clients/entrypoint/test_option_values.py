@@ -24,7 +24,7 @@ pytestmark = pytest.mark.about("backups", "audit", "everyday")
 REQUIRED = {
     **dict.fromkeys(["audit export", "audit search", "audit tail", "cluster token create", "region token create"], ""),
     **dict.fromkeys(["operator snapshot schedule", "operator undo"], ""),
-    **dict.fromkeys(["operator check", "secret list", "secret usage", "serve"], ""),
+    **dict.fromkeys(["check", "operator check", "secret list", "secret usage", "serve"], ""),
     **dict.fromkeys(["access who-can", "secret delete", "secret rotate"], "a"),
     **dict.fromkeys(["access grant", "access revoke"], "--team t --read a --approvers s"),
     # The invalid signal ends the agent after it has read its interval.

@@ -6,7 +6,6 @@ secrets, and the names whose creation was confirmed.
 
 from __future__ import annotations
 
-import hashlib
 import json
 import urllib.error
 import urllib.request
@@ -18,6 +17,7 @@ import pytest
 from harness.network import free_ports
 from harness.program import Refused, read_status
 from support.admin import admin_output, run_admin
+from support.files import read_files
 from support.marks import LONG
 from support.node import START_SECONDS, Node
 from support.operator import conclave, refusal
@@ -82,10 +82,6 @@ def findings(node: Node) -> list[dict]:
     return json.loads(done.stdout)["findings"]
 
 
-def digests(directory: Path) -> dict[Path, str]:
-    return {file: hashlib.sha256(file.read_bytes()).hexdigest() for file in directory.rglob("*") if file.is_file()}
-
-
 def test_nodes_that_were_killed_under_load_keep_every_confirmed_write(nodes: list[Node]) -> None:
     for node in nodes:
         node.start(wait=False)
@@ -141,11 +137,11 @@ def test_held_upgrade_is_refused_and_changes_nothing(nodes: list[Node]) -> None:
     # As an earlier release stores `cluster upgrade --hold`.
     (held.data / "upgrade-hold").write_text('{"isHeld":true,"saidAt":1}')
     (held.data / "upgrade-hold").chmod(0o600)
-    before = digests(held.data)
+    before = dict(read_files(held.data))
     for command in ("serve", "operator check", "cluster recover --accept-data-loss"):
         message = refusal(conclave(*command.split(), "--data-dir", held.data))
         assert "held at release 0.10.0" in message and "conclave cluster upgrade --activate" in message
-    assert digests(held.data) == before
+    assert [path for path, content in read_files(held.data) if before.pop(path, None) != content] == [] and not before
 
     admin_output(held, "cluster", "upgrade", "--activate")
     assert "cannot be held" in refusal(conclave("cluster", "upgrade", "--hold", "--data-dir", held.data))
