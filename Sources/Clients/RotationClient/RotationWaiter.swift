@@ -101,9 +101,13 @@ package struct RotationWaiter {
         initialStatus?["VersionId"]?.text == version ? initialStatus?["AttemptLambdaARN"]?.text : nil
     }
 
-    /// Whether an attempt of the unfinished rotation to `version` has failed since this waiter was created.
-    package func hasAttemptFailed(_ version: String) async -> Bool {
-        (try? await fetchStatus()).map { hasNewFailure(of: version, in: $0) } ?? false
+    /// Whether an attempt of the unfinished rotation to `version` has failed since this waiter was created, and has
+    /// used another function than `function`. The cluster's own retry may have begun it after that creation.
+    package func hasAttemptFailed(_ version: String, withAnotherFunctionThan function: String?) async -> Bool {
+        guard let status = try? await fetchStatus(), hasNewFailure(of: version, in: status) else { return false }
+        return [functionInProgress(for: version), status["FailedLambdaARN"]?.text].contains {
+            $0 != nil && $0 != function
+        }
     }
 
     private func hasNewFailure(of version: String, in status: JSONValue) -> Bool {

@@ -6,14 +6,16 @@ import json
 import signal
 import subprocess
 from contextlib import contextmanager
+from urllib.parse import urlsplit
 
 import pytest
 
-from support.audit import wait_for_records
+from support.audit import records, wait_for_records
 from support.functions import Invocation, command, register, rotation, wait_for_event
 from support.keys import user
 from support.marks import LONG
 from support.node import executable
+from support.relay import relay
 from support.secret_cli import current_value, make_folder
 from support.waiting import wait_for
 
@@ -137,6 +139,31 @@ def test_a_new_function_is_not_blamed_for_a_step_that_the_earlier_one_had_begun(
         status, output = finish(process)
     assert (status == 0) == is_repaired and ("The database is down" in output) != is_repaired
     assert "is broken" not in output
+
+
+@LONG
+def test_a_new_function_is_not_blamed_for_a_retry_that_begins_just_before_the_request(node, cli, sm, secret):
+    name, earlier, function = secret["Name"], register(node), register(node)
+    version = sm.rotate_secret(SecretId=name, RotationLambdaARN=earlier)["VersionId"]
+    Invocation(node, earlier).end(error="The earlier function is broken")
+    sm.cancel_rotate_secret(SecretId=name)
+    steps = []
+
+    def retry_once_the_command_has_seen_the_state(_):
+        if not steps and records(node, "--action", "DescribeRotation", "--secret", name):
+            sm.rotate_secret(SecretId=name, RotationLambdaARN=earlier, ClientRequestToken=version)
+            steps.append(Invocation(node, earlier))
+
+    endpoint = urlsplit(cli.environment["AWS_ENDPOINT_URL"])
+    with relay(endpoint.port, drops=retry_once_the_command_has_seen_the_state) as port:
+        relayed = cli.with_variables(AWS_ENDPOINT_URL=f"{endpoint.scheme}://{endpoint.hostname}:{port}")
+        with started(relayed, "secret", "rotate", name, "--function", function) as process:
+            assert "under way already" in process.stderr.readline()
+            steps[0].end(error="The earlier function is broken")
+            assert "with the new function" in process.stderr.readline()
+            run_steps(node, function)
+            status, output = finish(process)
+    assert status == 0 and "is broken" not in output
 
 
 @LONG

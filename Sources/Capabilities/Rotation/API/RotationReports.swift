@@ -137,6 +137,7 @@ struct RotationStatus: OutputStructure {
             json.member("Step", "\(run.step)")
             json.member("Failures", Int64(run.failureCount))
             if hasDetails, run.isAttemptInProgress { json.member("AttemptLambdaARN", run.function) }
+            if hasDetails, case .backingOff = run.phase { json.member("FailedLambdaARN", run.function) }
             if let runner = report.invocation?.claim?.runnerName { json.member("Runner", runner) }
         }
         if rotation.check?.isLoginCheck == false { json.member("Checking", true) }

@@ -120,15 +120,16 @@ struct SecretRotate: AsyncParsableCommand {
         to token: String, by function: String?, _ waiter: RotationWaiter, _ secret: SingleSecretClient,
         timeoutSeconds: Int
     ) async throws -> String? {
-        guard let earlier = waiter.functionInProgress(for: token), earlier != function else {
-            return try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) { Interruption.isRequested }
+        if let earlier = waiter.functionInProgress(for: token), earlier != function {
+            FileHandles.printToStandardError(
+                "The current attempt still uses the earlier function, \(earlier.asOneLine).")
         }
-        FileHandles.printToStandardError("The current attempt still uses the earlier function, \(earlier.asOneLine).")
         let start = ContinuousClock.now
         do {
             return try await waiter.wait(for: token, timeoutSeconds: timeoutSeconds) { Interruption.isRequested }
         } catch {
-            guard !Interruption.isRequested, await waiter.hasAttemptFailed(token) else { throw error }
+            guard !Interruption.isRequested, await waiter.hasAttemptFailed(token, withAnotherFunctionThan: function)
+            else { throw error }
         }
         let nextWaiter = try await RotationWaiter(secret: secret.id, client: secret.client)
         FileHandles.printToStandardError("The earlier function has failed. Retrying with the new function.")
