@@ -1,3 +1,5 @@
+package import Crypto
+
 /// How a command ends: its result for people and for programs, and whether it did what was asked.
 package struct CommandReport {
     private let json: () -> String
@@ -6,6 +8,7 @@ package struct CommandReport {
     private let warnings: [String]
     /// What was not done as written. It becomes the command's error, so the exit status is not 0.
     private let failure: CommandFailure?
+    private var holdsCredential = false
 
     /// Creates a report whose text is wrapped on a terminal.
     package init(
@@ -26,9 +29,29 @@ package struct CommandReport {
         self.failure = failure
     }
 
+    /// Creates a report whose JSON is a node's own, since a newer node's has members that this program does not know.
+    package init(
+        nodeJSON: SecretBytes, verbatim text: @autoclosure @escaping () -> ColouredText, warnings: [String] = [],
+        failure: CommandFailure? = nil
+    ) {
+        json = { nodeJSON.unwipedString + "\n" }
+        self.text = text
+        self.warnings = warnings
+        self.failure = failure
+    }
+
+    /// Returns a report that is printed by ``FileHandles/printCredential(_:exactly:)``, if the condition holds.
+    package func holdingCredential(if condition: Bool = true) -> CommandReport {
+        var report = self
+        report.holdsCredential = condition
+        return report
+    }
+
     /// Prints the result to standard output and the warnings to standard error, and then throws the failure, if any.
     package func print(as format: OutputFormat) throws(CommandFailure) {
         switch format {
+        case _ where holdsCredential:
+            try FileHandles.printCredential(SecretBytes(utf8: format == .json ? json() : text().plainText))
         case .text: FileHandles.print(coloured: text())
         case .json: FileHandles.print(json())
         }

@@ -5,14 +5,15 @@ internal import Glibc
 ///
 /// All command output goes through here, and any ``ControlCharacters`` in it are escaped.
 package enum FileHandles {
-    /// Prints text, and exits if the write fails, since the text may be a token that is shown only once.
+    /// Prints text, and exits if the write fails.
     package static func print(_ text: String) {
         if !write(text) { exitAfterWriteFailure() }
     }
 
-    /// Prints a secret followed by a newline, and exits if the write fails.
-    package static func print(_ secret: SecretBytes) {
-        if !secret.withUnsafeBytes({ write($0) }) { exitAfterWriteFailure() }
+    /// Prints a node's answer followed by a newline, and exits if the write fails. An answer with a key or a token goes
+    /// to ``printCredential(_:exactly:)`` instead.
+    package static func print(_ answer: SecretBytes) {
+        if !answer.withUnsafeBytes({ write($0) }) { exitAfterWriteFailure() }
         print("\n")
     }
 

@@ -1,6 +1,8 @@
 internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
+internal import Crypto
+internal import Notifications
 internal import Operator
 internal import Providers
 internal import SignIn
@@ -133,7 +135,23 @@ struct ApplyCommand: AsyncParsableCommand {
         var report = Report(
             changes: plan.summaries, drift: remarks.drift, notes: remarks.notes, otherRights: plan.otherRights,
             serviceRoles: plan.serviceRoles, matches: plan.matches, warnings: [])
-        defer { if options.format == .json { FileHandles.print(JSONText.line(report)) } }
+        // The JSON is printed after a failure too, since it may hold a signing key that is shown only once.
+        let outcome: Result<Bool, any Error>
+        do { outcome = .success(try await apply(plan, of: file, at: path, secrets, client, &report)) } catch {
+            outcome = .failure(error)
+        }
+        if options.format == .json {
+            try CommandReport(report, text: "").holdingCredential(if: !report.webhooks.isEmpty).print(as: .json)
+        }
+        return try outcome.get()
+    }
+
+    /// - Returns: Whether the cluster differed from the file.
+    private func apply(
+        _ plan: Plan, of file: ApplyFile, at path: String, _ secrets: FileSecrets, _ client: ApplyClient,
+        _ report: inout Report
+    ) async throws -> Bool {
+        let remarks = plan.remarks
         printText(plan.text)
         warn(remarks.warnings + (confirmation.isDryRun ? remarks.blockers : []), &report)
         await client.warnOfUnmatchedPatterns(in: plan)
@@ -180,6 +198,10 @@ struct ApplyCommand: AsyncParsableCommand {
     private func perform(_ plan: Plan, _ secrets: FileSecrets, _ client: ApplyClient, _ report: inout Report)
         async throws
     {
+        for case .receiver(let change) in plan.steps
+        where change.new?.item.kind == .webhook && !change.changesOnlyOwners {
+            try FileHandles.makeOutputPrivate()
+        }
         let progress = ProgressLine("Applying")
         defer { progress.end() }
         for step in plan.steps {
@@ -199,7 +221,8 @@ struct ApplyCommand: AsyncParsableCommand {
             warn(outcome.warnings, &report)
             if let webhook = outcome.newWebhook {
                 report.webhooks.append(webhook)
-                printText("The signing key of \(webhook.name), which is shown only once: \(webhook.signingKey)\n")
+                let line = "The signing key of \(webhook.name), which is shown only once: \(webhook.signingKey)\n"
+                if options.format == .text { try FileHandles.printCredential(SecretBytes(utf8: line)) }
             }
         }
         progress.end()

@@ -2,6 +2,7 @@ internal import AWSClient
 internal import AgentConfig
 package import ArgumentParser
 internal import CommandLine
+internal import Crypto
 internal import Glibc
 internal import HTTPClient
 internal import NIOCore
@@ -119,9 +120,7 @@ package struct AgentCommands: AsyncParsableCommand {
             }
             let text = credentials.processJSON
             defer { text.wipe() }
-            guard text.withUnsafeReadableBytes({ FileHandles.write($0) }), FileHandles.write("\n") else {
-                throw ClientFailure("cannot print the credentials")
-            }
+            try FileHandles.printCredential(SecretBytes("", SecretBytes(copying: text.readableBytesSpan), "\n"))
         }
     }
 

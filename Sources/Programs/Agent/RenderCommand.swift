@@ -67,9 +67,14 @@ package struct RenderCommand: AsyncParsableCommand {
         let (text, fetchedVersions) = try await client.readOnce(template.references, template.render)
         if let file { try file.write(text, at: try file.locate()) }
         if options.format == .json {
-            FileHandles.print(report(text, fetchedVersions.distinctVersions(of: template.references)))
+            let json = report(text, fetchedVersions.distinctVersions(of: template.references))
+            if file == nil {
+                try FileHandles.printCredential(SecretBytes("", json, "\n"))
+            } else {
+                FileHandles.print(json)
+            }
         } else if file == nil {
-            try text.writeToStandardOutput()
+            try FileHandles.printCredential(text, exactly: true)
         }
     }
 

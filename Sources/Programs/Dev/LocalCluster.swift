@@ -63,10 +63,12 @@ struct LocalCluster {
 
     // MARK: Start
 
-    /// Locks the cluster's folder for this process, creating the folder if needed.
+    /// Locks the cluster's folder for this process, creating the folder if needed, and hides it from git.
     func lockFolder() throws {
         try DurableFile.makeDirectory(folder)
         try DataDirectory(path: folder).takeLock(of: "the cluster")
+        // The folder has the root key and the seal keys. Its parent may be the user's own, and is left alone.
+        try TextFile.write("*\n", to: folder + "/.gitignore")
         guard exitsWithParent else { return }
         for node in nodes {
             guard let process = node.pid else { continue }

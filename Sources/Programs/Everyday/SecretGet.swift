@@ -48,8 +48,10 @@ struct SecretGet: AsyncParsableCommand, VersionSelectingCommand {
         let value =
             try reference.member.map { FetchedSecretValue(isText: true, bytes: try fetched.member($0)) }
             ?? fetched.value
-        if options.format == .json { return FileHandles.print(Self.json(of: value, in: fetched)) }
-        try value.bytes.writeToStandardOutput()
+        if options.format == .json {
+            return try FileHandles.printCredential(SecretBytes("", Self.json(of: value, in: fetched), "\n"))
+        }
+        try FileHandles.printCredential(value.bytes, exactly: true)
         if isatty(STDOUT_FILENO) == 1, value.bytes.withUnsafeBytes({ $0.last != UInt8(ascii: "\n") }) {
             FileHandles.print("\n")
         }

@@ -62,6 +62,7 @@ struct OperatorInit: AsyncParsableCommand, NodeFilesCommand {
     var format = OutputFormat.text
 
     var nodeDirectory: DataDirectory? { get throws { try DataDirectory(flag: dataDir) } }
+    var printsCredential: Bool { !noRootKey }
 
     func run() async throws {
         let account = try accountID()
@@ -207,14 +208,9 @@ struct OperatorInit: AsyncParsableCommand, NodeFilesCommand {
                 fields.map { $0.padding(to: 18) + $1 + "\n" }.joined() + "secret_access_key".padding(to: 18)
             textAfterSecret = "\n\nThe secret access key is shown this once.\n\(advice)\n"
         }
-        // This is the only place where the secret is printed. Its bytes go straight to standard output and never become
-        // a `String`; its characters need no escaping.
-        let isShown =
-            FileHandles.write(textBeforeSecret) && key.secret.withUnsafeBytes { FileHandles.write($0) }
-            && FileHandles.write(textAfterSecret)
-        guard isShown else {
-            throw CommandFailure(
-                "the root access key cannot be shown (\(String(cString: strerror(errno)))), so nothing was made")
+        // The secret's characters need no escaping.
+        do { try FileHandles.printCredential(SecretBytes(textBeforeSecret, key.secret, textAfterSecret)) } catch {
+            throw CommandFailure("the root access key cannot be shown (\(error)), so nothing was made")
         }
     }
 

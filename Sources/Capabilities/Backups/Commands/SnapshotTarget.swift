@@ -30,6 +30,8 @@ enum SnapshotTarget: Equatable {
                 throw CommandFailure(
                     "a snapshot is binary and is not written to a terminal; name a file, or redirect it with > or |")
             }
+            // A snapshot is encrypted, so a file system without modes must not prevent a backup.
+            try? FileHandles.makeOutputPrivate()
             self = .stream(STDOUT_FILENO)
             return
         }

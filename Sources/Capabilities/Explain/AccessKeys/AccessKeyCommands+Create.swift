@@ -64,6 +64,7 @@ extension AccessKeyCommands {
                 }
                 return
             }
+            try FileHandles.makeOutputPrivate()
             if let obsoleteKey {
                 FileHandles.printToStandardError(
                     "A user can have two keys, so the inactive key \(obsoleteKey.accessKeyId) of \(user) must be deleted first."
@@ -142,8 +143,10 @@ extension AccessKeyCommands {
             var problem = "the token would be too long"
             if let text = profile?.text(accessKeyID: id, secret: secret) ?? token.encoded() {
                 let output = options.format == .json ? json(text, of: token, profile: profile, rights: rights) : text
-                if output.withUnsafeBytes({ FileHandles.write($0) }), FileHandles.write("\n") { return id }
-                problem = String(cString: strerror(errno))
+                do {
+                    try FileHandles.printCredential(SecretBytes("", output, "\n"))
+                    return id
+                } catch { problem = error.description }
             }
             do { try await deleteKey(id, client) } catch {
                 throw CommandFailure(

@@ -19,7 +19,7 @@ struct AccountCommands: AsyncParsableCommand {
         var name: String?
 
         func run() async throws {
-            try NewAccessKeyOutput(try node.send(CreateAccountRequest(number: id, alias: name))).show(node.format)
+            try NewAccessKeyOutput { try node.send(CreateAccountRequest(number: id, alias: name)) }.show(node.format)
         }
     }
 
@@ -83,7 +83,7 @@ struct AccountCommands: AsyncParsableCommand {
 
         func run() async throws {
             guard let oldKey else {
-                return try NewAccessKeyOutput(try node.send(CreateRootKeyRequest(account: id))).show(node.format)
+                return try NewAccessKeyOutput { try node.send(CreateRootKeyRequest(account: id)) }.show(node.format)
             }
             try node.send(DisableRootKeyRequest(keyID: oldKey, account: id))
             node.printSuccess("The root key \(oldKey) is deactivated.")

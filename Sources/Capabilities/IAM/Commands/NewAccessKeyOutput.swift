@@ -1,6 +1,5 @@
 internal import CommandLine
 internal import Crypto
-internal import Glibc
 internal import Operator
 
 /// Prints a new access key that the node returned as
@@ -10,32 +9,36 @@ internal import Operator
 struct NewAccessKeyOutput {
     private let json: SecretBytes
 
-    init(_ json: SecretBytes) { self.json = json }
+    /// Creates the key, unless it could not be printed safely.
+    init(creating create: () throws -> SecretBytes) throws {
+        try FileHandles.makeOutputPrivate()
+        json = try create()
+    }
 
     /// - Throws: If the key could not be written to standard output.
     func show(_ format: OutputFormat) throws(CommandFailure) {
-        let didWrite =
-            switch format {
-            case .json: json.withUnsafeBytes { FileHandles.write($0) } && FileHandles.write("\n")
-            case .text:
-                json.withUnsafeBytes { Self.writeLines($0) }
-                    && FileHandles.write("\nThe secret access key is shown this once.\n")
-            }
-        guard didWrite else {
+        let text =
+            format == .json
+            ? SecretBytes("", json, "\n") : SecretBytes("", lines, "\nThe secret access key is shown this once.\n")
+        do { try FileHandles.printCredential(text) } catch {
             throw CommandFailure(
-                "the key is made, but cannot be shown (\(String(cString: strerror(errno)))); deactivate it and make another one with "
+                "the key is made, but cannot be shown (\(error)); deactivate it and make another one with "
                     + "'conclave operator account root-key'")
         }
     }
 
-    /// Writes one line for each JSON member, with the values aligned in a column.
-    private static func writeLines(_ json: UnsafeRawBufferPointer) -> Bool {
-        // Names and values are quoted and contain no quotation marks, so splitting at quotation marks is enough.
-        let texts = json.split(separator: UInt8(ascii: "\""), omittingEmptySubsequences: false)
-        return stride(from: 1, to: texts.count - 2, by: 4).allSatisfy { position in
-            let name = String(decoding: texts[position], as: UTF8.self)
-            return FileHandles.write(name + String(repeating: " ", count: max(1, 18 - name.utf8.count)))
-                && FileHandles.write(UnsafeRawBufferPointer(rebasing: texts[position + 2])) && FileHandles.write("\n")
+    /// One line for each JSON member, with the values aligned in a column.
+    private var lines: SecretBytes {
+        json.withUnsafeBytes { json in
+            // Names and values are quoted and contain no quotation marks, so splitting at quotation marks is enough.
+            let texts = json.split(separator: UInt8(ascii: "\""), omittingEmptySubsequences: false)
+            let lines = stride(from: 1, to: texts.count - 2, by: 4).map { position in
+                let name = String(decoding: texts[position], as: UTF8.self)
+                return SecretBytes(
+                    name + String(repeating: " ", count: max(1, 18 - name.utf8.count)),
+                    SecretBytes(copying: UnsafeRawBufferPointer(rebasing: texts[position + 2])), "\n")
+            }
+            return SecretBytes(joining: lines)
         }
     }
 }

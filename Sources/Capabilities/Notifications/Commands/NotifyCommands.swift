@@ -27,17 +27,18 @@ struct NotifyCommands: AsyncParsableCommand {
         @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
-            var isPaused = false
-            try node.sendAndPrint(ListReceiversRequest()) { list in
-                isPaused = list.paused
-                let rows = list.receivers.map {
-                    [$0.name, $0.kind.rawValue, $0.host, $0.waitingSince.map { "since \($0)" } ?? "nothing"]
-                }
-                return rows.isEmpty
-                    ? "There is no receiver. Add one with 'conclave notify add'.\n"
-                    : TextTable.text(["NAME", "KIND", "HOST", "WAITING"], rows)
+            let (list, json) = try node.sendKeepingJSON(ListReceiversRequest())
+            let rows = list.receivers.map {
+                [$0.name, $0.kind.rawValue, $0.host, $0.waitingSince.map { "since \($0)" } ?? "nothing"]
             }
-            if isPaused { warnOfPause() }
+            let text =
+                rows.isEmpty
+                ? "There is no receiver. Add one with 'conclave notify add'.\n"
+                : TextTable.text(["NAME", "KIND", "HOST", "WAITING"], rows)
+            try CommandReport(
+                nodeJSON: json, verbatim: ColouredText(text), warnings: NotifyCommands.warnings(isPaused: list.paused)
+            )
+            .print(as: node.format)
         }
     }
 
@@ -72,13 +73,17 @@ struct NotifyCommands: AsyncParsableCommand {
             let request = AddReceiverRequest(
                 name: name, kind: kind, url: url.joined(separator: " "), caCertificates: caCertificates)
             try request.validate()
+            if kind == .webhook { try FileHandles.makeOutputPrivate() }
             let (response, json) = try node.sendKeepingJSON(request)
-            if response.paused { warnOfPause() }
-            if node.format == .json { return FileHandles.print(json) }
-            FileHandles.print("Added \(name), at \(response.host). Try it with 'conclave notify test \(name)'.\n")
+            var text = "Added \(name), at \(response.host). Try it with 'conclave notify test \(name)'.\n"
             if let key = response.signingKey {
-                FileHandles.print("Verify its messages with this key, which is shown only once: \(key)\n")
+                text += "Verify its messages with this key, which is shown only once: \(key)\n"
             }
+            try CommandReport(
+                nodeJSON: json, verbatim: ColouredText(text),
+                warnings: NotifyCommands.warnings(isPaused: response.paused)
+            )
+            .holdingCredential(if: response.signingKey != nil).print(as: node.format)
         }
     }
 
@@ -112,5 +117,5 @@ struct NotifyCommands: AsyncParsableCommand {
         }
     }
 
-    private static func warnOfPause() { FileHandles.printToStandardError("Warning: \(Receiver.pausedMessage).") }
+    private static func warnings(isPaused: Bool) -> [String] { isPaused ? [Receiver.pausedMessage + "."] : [] }
 }

@@ -32,7 +32,7 @@ extension RegionCommands {
 
             func run() async throws {
                 let seconds = try DurationText.seconds(validFor, option: "--valid-for")
-                try node.show(tokenIn: try node.send(CreateRegionTokenRequest(validSeconds: seconds)))
+                try node.createAndPrintToken(CreateRegionTokenRequest(validSeconds: seconds))
             }
         }
     }

@@ -155,18 +155,18 @@ extension SealCommands {
                 throw CommandFailure(
                     "--threshold must be at least 2 and at most --count, which is at most \(ShareSet.countMax)")
             }
+            try FileHandles.makeOutputPrivate()
             let name = try seal.add("shares", .shares(set, key.recipient))
             let isJSON = seal.node.format == .json
             let (prefix, separator, suffix) =
                 isJSON
                 ? (#"{"name":"\#(name)","threshold":\#(threshold),"shares":[""#, #"",""#, "\"]}\n") : ("", "\n", "\n")
-            for share in shares {
-                let piece = SecretBytes(
-                    share.number == 1 ? prefix : separator, share.text, share.number == count ? suffix : "")
-                guard piece.withUnsafeBytes({ FileHandles.write($0) }) else {
-                    throw CommandFailure(
-                        "the shares could not be printed, and are lost; run: conclave operator seal remove \(name)")
-                }
+            let pieces = shares.map {
+                SecretBytes($0.number == 1 ? prefix : separator, $0.text, $0.number == count ? suffix : "")
+            }
+            do { try FileHandles.printCredential(SecretBytes(joining: pieces)) } catch {
+                throw CommandFailure(
+                    "the shares could not be printed, and are lost; run: conclave operator seal remove \(name)")
             }
             guard !isJSON else { return }
             FileHandles.printToStandardError(

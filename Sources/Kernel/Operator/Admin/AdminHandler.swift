@@ -121,7 +121,7 @@ extension AdminHandler.Response {
 }
 
 extension SecretBytes {
-    /// Creates the JSON answer that carries a token, which ``LocalNodeOptions/show(tokenIn:)`` parses.
+    /// Creates the JSON answer that carries a token, which ``LocalNodeOptions/createAndPrintToken(_:)`` parses.
     package convenience init(token: SecretBytes, expiresAt: Timestamp) {
         self.init(#"{"token":""#, token, #"","expires_at":\#(expiresAt.millisecondsSince1970 / 1_000)}"#)
     }

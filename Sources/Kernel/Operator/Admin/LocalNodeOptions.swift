@@ -23,14 +23,17 @@ package struct LocalNodeOptions: ParsableArguments, AdminSender {
         FileHandles.print(try text(send(request)))
     }
 
-    /// Prints an answer that ``SecretBytes/init(token:expiresAt:)`` has made.
-    package func show(tokenIn answer: SecretBytes) throws {
-        if format == .json { return FileHandles.print(answer) }
+    /// Sends a request for a new token, and prints the answer that ``SecretBytes/init(token:expiresAt:)`` has made.
+    package func createAndPrintToken<Request: AdminRequest>(_ request: Request) throws
+    where Request.Answer == SecretBytes {
+        try FileHandles.makeOutputPrivate()
+        let answer = try send(request)
         // In {"token":"...",...}, the token is between the third and the fourth quotation mark.
-        answer.withUnsafeBytes { bytes in
+        let token = answer.withUnsafeBytes { bytes in
             let parts = bytes.split(separator: UInt8(ascii: "\""), omittingEmptySubsequences: false)
-            if parts.count > 3 { FileHandles.print(SecretBytes(copying: UnsafeRawBufferPointer(rebasing: parts[3]))) }
+            return parts.count > 3 ? SecretBytes(copying: UnsafeRawBufferPointer(rebasing: parts[3])) : answer
         }
+        try FileHandles.printCredential(SecretBytes("", format == .json ? answer : token, "\n"))
     }
 
     /// Prints a success message, or `{"done":true}` in JSON format.

@@ -22,10 +22,8 @@ extension ClusterCommands {
             var validFor = "1h"
 
             func run() async throws {
-                try node.show(
-                    tokenIn: try node.send(
-                        CreateJoinTokenRequest(
-                            validSeconds: try DurationText.seconds(validFor, option: "--valid-for"))))
+                try node.createAndPrintToken(
+                    CreateJoinTokenRequest(validSeconds: try DurationText.seconds(validFor, option: "--valid-for")))
             }
         }
 

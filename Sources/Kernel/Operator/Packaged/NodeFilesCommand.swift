@@ -10,11 +10,14 @@ package protocol NodeFilesCommand: ParsableCommand {
     var readsOperatorFiles: Bool { get }
     /// A file that the command creates where the operator says.
     var outputFile: String? { get }
+    /// Whether this run prints a key.
+    var printsCredential: Bool { get }
 }
 
 extension NodeFilesCommand {
     package var readsOperatorFiles: Bool { false }
     package var outputFile: String? { nil }
+    package var printsCredential: Bool { false }
 
     /// If root runs the command on the package's directory, starts it again as the service's user, and does not return.
     ///
@@ -27,6 +30,9 @@ extension NodeFilesCommand {
             return
         }
         guard let user = try ServiceUser(owning: directory) else { return }
+        // The service's user cannot change the mode of a file that the operator's shell has created.
+        if printsCredential { try FileHandles.makeOutputPrivate() }
+        if outputFile == "-" || outputFile == "/dev/stdout" { try? FileHandles.makeOutputPrivate() }
         var privileges: [ServiceUser.Privilege] = readsOperatorFiles || outputFile != nil ? [.readAnyFile] : []
         if let outputFile, outputFile != "-", try user.controlsNoDirectory(above: outputFile) {
             privileges.append(.writeAnyFile)

@@ -49,7 +49,8 @@ struct SecretDiff: AsyncParsableCommand {
                 from.isFolder || to.isFolder
                 ? try await compareFolders(from, to) : try await compareSecrets(from, to)
             let denials = options.common.format == .text ? await denialSummaries(rows, from, to) : []
-            options.common.printResult(["entries": rows], text(rows, from, to, denials: denials))
+            try CommandReport(["entries": rows], text: text(rows, from, to, denials: denials))
+                .holdingCredential(if: showValues).print(as: options.common.format)
             return rows.contains { $0.result == .unreadable } ? 2 : rows.allSatisfy { $0.result == .equal } ? 0 : 1
         }
     }

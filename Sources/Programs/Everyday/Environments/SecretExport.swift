@@ -81,7 +81,7 @@ struct SecretExport: AsyncParsableCommand {
                 name == "properties" ? "for Java, give --format properties" : "give --format, or use 'conclave render'"
             Self.warn("the file has .env syntax, although it ends with .\(name); \(advice)")
         }
-        guard let file else { return try Self.print(text) }
+        guard let file else { return try FileHandles.printCredential(text, exactly: true) }
         try file.write(text)
         FileHandles.printToStandardError(
             "Wrote \(variables.count) \(variables.count == 1 ? "value" : "values") to \(output?.asOneLine ?? "").")
@@ -117,17 +117,6 @@ struct SecretExport: AsyncParsableCommand {
         let others = failures.filter { AccessDenial($0) == nil }
         let outcome = ExportWriter.refusal("the file would be incomplete", others)
         throw CommandFailure((denials + [outcome.description]).joined(separator: "\n"))
-    }
-
-    private static func print(_ text: SecretBytes) throws {
-        // The shell creates the file of a redirection with the user's umask, or keeps an old file's mode.
-        var status = stat()
-        if fstat(STDOUT_FILENO, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_mode & 0o077 != 0,
-            fchmod(STDOUT_FILENO, 0o600) != 0
-        {
-            throw CommandFailure(attempt: "make the output file private")
-        }
-        try text.writeToStandardOutput()
     }
 
     private static func warn(_ message: String) { FileHandles.printToStandardError("Warning: \(message.asOneLine).") }

@@ -47,7 +47,8 @@ struct NodeSetup {
             plan.add("Deactivate the root key of the interrupted run") { try node.disableUnshownRootKeys() }
         }
         var result = SetupResult()
-        if options.next != .nothing, isUnfinished || options.next != nil {
+        let makesToken = options.next != .nothing && (isUnfinished || options.next != nil)
+        if makesToken {
             plan.add("Create a token, if another machine is to follow") {
                 result.token = try await node.makeToken(for: options.next, account: options.account)
             }
@@ -62,6 +63,7 @@ struct NodeSetup {
             }
         }
         guard !options.isDryRun else { return plan.show(options.format) }
+        if isFounding || makesToken { try FileHandles.makeOutputPrivate() }
         try await plan.perform()
         let members = try node.members()
         if let predecessor = members.predecessor {

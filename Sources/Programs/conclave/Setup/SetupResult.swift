@@ -41,31 +41,21 @@ struct SetupResult {
     var newNode: NewNode?
 
     func show(_ format: OutputFormat, members: InstalledNode.Members, caFile: String?) throws {
-        if keys != nil || token != nil { Self.restrictOutputFile() }
         if format == .json, let newNode {
             newNode.notes.forEach(FileHandles.printToStandardError)
             FileHandles.printToStandardError(newNode.nextStep(isFirst: keys != nil, isMachineToFollow: token != nil))
         }
         let url = "https://\(members.own?.apiAddress ?? "")"
         let pieces = format == .json ? json(members, url, caFile) : text(members, url, caFile)
-        let isWritten = SecretBytes(joining: pieces).withUnsafeBytes { FileHandles.write($0) }
-        // A file may be the only copy of the keys. Terminals and pipes cannot be synced.
-        guard isWritten, fsync(STDOUT_FILENO) == 0 || errno == EINVAL else {
-            throw CommandFailure(
-                "\(CommandFailure(attempt: "show the result")); run setup again, which replaces what was lost")
+        let output = SecretBytes(joining: pieces)
+        guard keys != nil || token != nil else { return FileHandles.print(output.unwipedString) }
+        do {
+            try FileHandles.printCredential(output)
+            // A file may be the only copy of the keys. Terminals and pipes cannot be synced.
+            guard fsync(STDOUT_FILENO) == 0 || errno == EINVAL else { throw CommandFailure(attempt: "sync the file") }
+        } catch {
+            throw CommandFailure("cannot show the result: \(error); run setup again, which replaces what was lost")
         }
-    }
-
-    /// A shell creates the file of `>out.json` readable for every user.
-    private static func restrictOutputFile() {
-        var status = stat()
-        guard fstat(STDOUT_FILENO, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_mode & 0o077 != 0 else {
-            return
-        }
-        MachineChecks.warn(
-            fchmod(STDOUT_FILENO, 0o600) == 0
-                ? "the output holds secrets, so only its owner can read that file now; delete it after use"
-                : "the output holds secrets, and other users can read that file; delete it after use")
     }
 
     private func text(_ members: InstalledNode.Members, _ url: String, _ caFile: String?) -> [SecretBytes] {
