@@ -44,8 +44,7 @@ struct RunAdvice: Encodable {
         hasRefusedEmptyValues = secret == nil && entries.contains(where: \.hasEmptyValue)
         let selection =
             project?.runArguments(allowingEnv: variables.contains(where: VariableName.isProtected))
-            ?? (secret.map { ["--secret", $0] } ?? ["--prefix", prefix])
-            + ["--names", "keep", "--connection-variables", "drop"]
+            ?? RunLine.arguments(secret: secret, prefix: prefix)
         let words = ["conclave", "run"] + ConnectionFlags(in: arguments).words + selection + ["--", "PROGRAM"]
         command = words.map(\.asShellWord).joined(separator: " ")
         withheld = variables.filter(VariableName.isProtected).map { variable in
