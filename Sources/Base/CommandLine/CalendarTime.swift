@@ -8,7 +8,9 @@ struct CalendarTime {
     ]
     /// Starts with the weekday of 1 January 1970.
     private static let weekdays = ["THURSDAY", "FRIDAY", "SATURDAY", "SUNDAY", "MONDAY", "TUESDAY", "WEDNESDAY"]
-    /// Minutes east of UTC. Omits the abbreviations that the tz database uses for several offsets: CDT, CST, IST, PST.
+    /// The abbreviations that the tz database uses for several offsets.
+    private static let ambiguousZones = ["CDT", "CST", "IST", "PST"]
+    /// Minutes east of UTC.
     private static let zones = [
         "Z": 0, "UTC": 0, "GMT": 0, "WET": 0, "WEST": 60, "BST": 60, "CET": 60, "CEST": 120, "EET": 120, "EEST": 180,
         "MSK": 180, "IDT": 180, "WAT": 60, "CAT": 120, "SAST": 120, "EAT": 180, "PKT": 300, "WIB": 420, "WITA": 480,
@@ -30,8 +32,13 @@ struct CalendarTime {
     /// Nil if the zone is missing or uncertain.
     private var offsetSeconds: Int?
 
-    /// Whether a remark follows the zone, like `[Europe/Paris]`.
-    var hasIgnoredText: Bool { !scanner.isAtEnd }
+    /// Whether all that follows the zone is another name for it: `[Europe/Paris]`, JavaScript's `(Central European
+    /// Standard Time)`, or the abbreviation that Go prints after the offset.
+    private var endsWithZone: Bool {
+        let rest = scanner.rest.trimmed
+        return rest.isEmpty || ["[]", "()"].contains(rest.prefix(1) + rest.suffix(1))
+            || Self.ambiguousZones.contains(rest) || Self.zones[rest].map { $0 * 60 == offsetSeconds } == true
+    }
 
     /// Checks only the syntax.
     init?(_ text: String) {
@@ -68,6 +75,7 @@ struct CalendarTime {
                     ? "has no time zone; add Z for UTC, or an offset like +01:00"
                     : "has an ambiguous or unknown time zone; replace \(zoneName) with an offset like +01:00")
         }
+        guard endsWithZone else { throw InvalidValue("has text after its time zone; remove that text") }
         return (date.daysSince1970 * 86_400 + Int64(hour * 3_600 + minute * 60 + second - offset)) * 1_000
             + milliseconds
     }

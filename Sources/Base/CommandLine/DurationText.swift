@@ -9,13 +9,12 @@ package struct DurationText: Sendable {
     private static let secondsMax: Int64 = 100_000_000_000_000
 
     package private(set) var seconds: Int64 = 0
-    /// Whether the first unit is `M`, which means months in systemd and Grafana.
-    package private(set) var mayMeanMonths = false
-    /// Completes a sentence that starts with the text.
-    package private(set) var warning: String?
 
     /// Parses one or more numbers with units, from the largest unit to the smallest. The sum may be zero.
-    package init?(_ text: String) {
+    ///
+    /// - Returns: Nil for text that is no duration.
+    /// - Throws: For the unit `M`, which is minutes in some programs, and months in systemd and Grafana.
+    package init?(_ text: String) throws(InvalidValue) {
         var scanner = TextScanner(text.trimmed)
         var allowedUnits = Self.units[...]
         repeat {
@@ -25,10 +24,10 @@ package struct DurationText: Sendable {
             guard let index = allowedUnits.firstIndex(where: { $0.names.contains(name.lowercased()) }),
                 (0...(Self.secondsMax - seconds) / Self.units[index].seconds).contains(number)
             else { return nil }
-            if name == "M" {
-                mayMeanMonths = allowedUnits.count == Self.units.count
-                warning =
-                    "is not read as months, because M means minutes; write \(number)m for minutes, or \(number * 30)d for months"
+            guard name != "M" else {
+                throw InvalidValue(
+                    "is ambiguous, since M can mean minutes or months; write \(number)m for minutes, or \(number * 30)d for months"
+                )
             }
             seconds += number * Self.units[index].seconds
             allowedUnits = Self.units[(index + 1)...]
@@ -36,15 +35,13 @@ package struct DurationText: Sendable {
         } while !scanner.isAtEnd
     }
 
-    /// Parses an option's positive duration, and prints its warning.
+    /// Parses an option's positive duration.
     package static func seconds(_ text: String, option: String, max: Int64 = .max) throws(CommandFailure) -> Int64 {
-        let setting = RawSetting(text: text, origin: option)
-        return try setting.parse { text throws(InvalidValue) in
-            guard let duration = DurationText(text), duration.seconds > 0 else {
+        try RawSetting(text: text, origin: option).parse { text throws(InvalidValue) in
+            guard let duration = try DurationText(text), duration.seconds > 0 else {
                 throw InvalidValue("is not a length of time like 30m, 1h30m or 2d")
             }
             guard duration.seconds <= max else { throw InvalidValue("is too long; give at most \(Self.text(max))") }
-            if let warning = duration.warning { setting.warn(warning) }
             return duration.seconds
         }
     }
@@ -71,14 +68,13 @@ extension SettingParser {
     {
         { text throws(InvalidValue) in
             if Int(text.trimmed) != nil { return try number(in: range)(text) }
-            guard let duration = DurationText(text), duration.seconds % unitSeconds == 0,
+            guard let duration = try DurationText(text), duration.seconds % unitSeconds == 0,
                 range.contains(Int(duration.seconds / unitSeconds))
             else {
                 throw InvalidValue(
                     "is not a whole number from \(range.lowerBound) to \(range.upperBound), "
                         + "or a length of time of that many \(unit)")
             }
-            if let warning = duration.warning { FileHandles.printToStandardError("Warning: '\(text)' \(warning).") }
             return Int(duration.seconds / unitSeconds)
         }
     }

@@ -16,8 +16,6 @@ package struct Moment: Sendable {
     package static let millisecondsMax: Int64 = 253_402_300_799_999
 
     private let value: Value
-    /// Completes a sentence that starts with the text.
-    package private(set) var warning: String?
 
     package init(_ text: String) throws(InvalidValue) {
         try self.init(
@@ -30,24 +28,20 @@ package struct Moment: Sendable {
         let ageText = text.lowercased().hasSuffix(" ago") ? String(text.dropLast(" ago".count)) : text
         if let daysAgo = Self.dayNames.firstIndex(of: text.lowercased()) {
             value = .startOfDay(daysAgo: daysAgo)
-        } else if let age = DurationText(ageText), age.seconds > 0 {
+        } else if let age = try DurationText(ageText), age.seconds > 0 {
             value = .age(seconds: age.seconds)
-            warning = age.warning
         } else if let milliseconds = Self.unixTime(text) {
             value = .absolute(millisecondsSince1970: milliseconds)
         } else if let time = CalendarTime(text) {
             value = .absolute(millisecondsSince1970: try time.millisecondsSince1970())
-            warning = time.hasIgnoredText ? "has text after its time zone, which is ignored" : nil
         } else {
             throw InvalidValue("is not \(forms)")
         }
     }
 
-    /// Parses an option's value, and prints its warning.
+    /// Parses an option's value.
     package init(_ text: String, option: String) throws(CommandFailure) {
-        let setting = RawSetting(text: text, origin: option)
-        self = try setting.parse(Moment.init(_:))
-        if let warning { setting.warn(warning) }
+        self = try RawSetting(text: text, origin: option).parse(Moment.init(_:))
     }
 
     package func millisecondsSince1970(now: Int64) -> Int64 {

@@ -32,7 +32,7 @@ package struct RawSetting: Equatable {
 
     /// Prints a warning whose reason completes a sentence that starts with the value.
     package func warn(_ reason: String) {
-        FileHandles.printToStandardError("Warning: '\(text.asOneLine)' (\(origin)) \(reason).")
+        FileHandles.warn("'\(text.asOneLine)' (\(origin)) \(reason).")
     }
 
     /// The items of a comma-separated list, with surrounding whitespace removed.

@@ -71,21 +71,18 @@ struct SecretExpires: AsyncParsableCommand {
     ///
     /// - Returns: Milliseconds since 1970; nil for `never`.
     private func parseDate(now: Int64) throws(CommandFailure) -> Int64? {
-        let setting = RawSetting(text: date, origin: "DATE")
-        return try setting.parse { text throws(InvalidValue) -> Int64? in
+        try RawSetting(text: date, origin: "DATE").parse { text throws(InvalidValue) -> Int64? in
             let word = text.trimmed.lowercased()
             if word == Self.never { return nil }
             let end: Int64
             if word == "tomorrow" {
                 end = try Moment("today").millisecondsSince1970(now: now + 86_400_000)
-            } else if let duration = DurationText(String(text.trimmed.trimmingPrefix("in "))) {
-                if let warning = duration.warning { throw InvalidValue(warning) }
+            } else if let duration = try DurationText(String(text.trimmed.trimmingPrefix("in "))) {
                 end = now + duration.seconds * 1_000
             } else {
                 let moment = try Moment(
                     text,
                     expecting: "a date like 2030-12-31 or 2030-12-31T12:00:00Z, a time from now like 90d, or 'never'")
-                if let warning = moment.warning { setting.warn(warning) }
                 end = moment.millisecondsSince1970(now: now)
             }
             guard (0...Moment.millisecondsMax).contains(end) else {

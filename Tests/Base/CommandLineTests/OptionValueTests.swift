@@ -23,13 +23,15 @@ import Testing
         // PostgreSQL and journald
         "2026-01-31 13:00:00.000307+01", "2026-01-31 13:00:00.000 CET", "Sat Jan 31 13:00:00.0001 2026 CET",
         "2026-01-31T13:00:00+0100", "Sat 2026-01-31 21:00:00 JST", "1769860800.000123", "1769860800000123",
+        // Java, JavaScript and Go
+        "2026-01-31T13:00:00+01:00[Europe/Paris]", "Sat Jan 31 2026 13:00:00 GMT+0100 (Central European Standard Time)",
+        "2026-01-31 13:00:00 +0100 CET", "2026-01-31 12:00:00 +0000 UTC", "2026-01-31 04:00:00 -0800 PST",
         // Lenient forms that releases have accepted
         "2026-1-31T12:0:0Z", "2026-01-31T13:00:00+1", "2026-01-31T13:00:30+01:00:30", "2026-01-31T13:00:00GMT+1",
         "2026-01-31T24:00:00+12:00", "2026-01-31T11:59:60Z", " 2026-01-31t12:00:00.z\n",
     ])
     func spellingsOfOneTimeAgree(text: String) throws {
         #expect(try millisecondsAfterNoon(text) == 0)
-        #expect(try Moment(text).warning == nil)
     }
 
     @Test(arguments: [
@@ -40,12 +42,6 @@ import Testing
         #expect(try millisecondsAfterNoon(text) == expected)
     }
 
-    @Test(arguments: [("1M", -60_000), ("1M ago", -60_000), ("2026-01-31T13:00:00+01:00[Europe/Paris]", 0)])
-    func doubtfulTimesWarn(text: String, expected: Int64) throws {
-        #expect(try millisecondsAfterNoon(text) == expected)
-        #expect(try Moment(text).warning != nil)
-    }
-
     @Test(arguments: [
         (
             "does not exist",
@@ -53,6 +49,8 @@ import Testing
         ),
         ("no time zone", ["2026-01-31 12:00:00", "20260131T120000", "31 Jan 2026, 12:00:00", "Jan 31 12:00:00 2026"]),
         ("ambiguous", ["Sat Jan 31 12:00:00 IST 2026", "2026-01-31 12:00:00 CST", "2026-01-31 12:00 local"]),
+        ("minutes or months", ["1M", "1M ago"]),
+        ("text after", ["2026-01-31T12:00:00Z yesterday", "2026-01-31 12:00:00 +0000 CET", "2026-01-31T01:00Z PM"]),
         ("no year", ["Jan 31 12:00:00"]),
         ("is not a time", ["", "10", "0m", "26-12-30T09:00:00Z", "01/02/2026 12:00:00 UTC", "2026-01-31 13:00 PM Z"]),
         ("is not a time", ["2026-01-31T12:00:00Z+01:00", "2026-01-31T12:00Z - 1h", "2026-01-31T12:00+24:00"]),
@@ -67,18 +65,21 @@ import Testing
 }
 
 @Suite struct DurationTextTests {
-    @Test(arguments: ["90m", "1h30m", "1H 30M", "+90m", "0w0d1h30m0s", "90min", " 1 hour 30 minutes ", "5400 s"])
-    func spellingsOfOneDurationAgree(text: String) { #expect(DurationText(text)?.seconds == 5_400) }
+    @Test(arguments: ["90m", "1h30m", "1H 30MIN", "+90m", "0w0d1h30m0s", "90min", " 1 hour 30 minutes ", "5400 s"])
+    func spellingsOfOneDurationAgree(text: String) throws { #expect(try DurationText(text)?.seconds == 5_400) }
 
     @Test(arguments: ["", "5", "m", "-5m", "1.5h", "5ms", "1 month", "1y", "30m1h", "1m1m", "9223372036854775807w"])
-    func otherTextsAreRefused(text: String) { #expect(DurationText(text) == nil) }
+    func otherTextsAreRefused(text: String) throws { #expect(try DurationText(text) == nil) }
 
     @Test(arguments: [1, 59, 60, 5_400, 86_400, 604_800, 172_800_001] as [Int64])
-    func printedDurationsParse(seconds: Int64) { #expect(DurationText(DurationText.text(seconds))?.seconds == seconds) }
+    func printedDurationsParse(seconds: Int64) throws {
+        #expect(try DurationText(DurationText.text(seconds))?.seconds == seconds)
+    }
 
-    @Test func onlyALeadingUpperCaseMMayMeanMonths() {
-        #expect(["3M", "3m", "3MIN", "1H3M"].map { DurationText($0)?.mayMeanMonths } == [true, false, false, false])
-        #expect(DurationText("3M")?.warning?.hasSuffix("3m for minutes, or 90d for months") == true)
+    @Test(arguments: ["3M", "3 M", "1H3M"])
+    func upperCaseMIsRefused(text: String) {
+        let error = #expect(throws: InvalidValue.self) { try DurationText(text) }
+        #expect(error?.reason.hasSuffix("3m for minutes, or 90d for months") == true)
     }
 
     @Test func countedUnitsTakeDurations() {

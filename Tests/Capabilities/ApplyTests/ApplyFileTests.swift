@@ -15,7 +15,7 @@ struct ApplyFileTests {
         ("grants:\n- {team: a, read: !not a}", "without a tag"), ("grants:\n- team: a", "line 3: a grant needs"),
         ("grants:\n- {role: a, read: a, approvers: b}", "only for a team"),
         ("grants:\n- {team: a, read: a, for: 1h}", "timed grant"),
-        ("snapshot-schedule: {every: 1M}", "M means minutes"),
+        ("snapshot-schedule: {every: 1M}", "minutes or months"),
         ("receivers:\n- {name: a, kind: slack, url: SECRET}", "NAME.url"),
         ("receivers:\n- {name: ../SECRET, kind: slack}", "'name' has"),
         ("receivers:\n- {https://h.example/SECRET}", "line 3: unknown key;"),

@@ -83,10 +83,11 @@ struct MappingReader {
 
     func seconds(_ key: String, max: Int64) throws -> Int64? {
         guard let text = try text(key) else { return nil }
-        guard let duration = DurationText(text), (1...max).contains(duration.seconds) else {
+        let duration: DurationText?
+        do { duration = try DurationText(text) } catch { throw failure("'\(key)' \(error.reason)", at: key) }
+        guard let duration, (1...max).contains(duration.seconds) else {
             throw failure("'\(key)' is a length of time like 30m or 6h, up to \(DurationText.text(max))", at: key)
         }
-        if duration.mayMeanMonths, let reason = duration.warning { throw failure("'\(key)' \(reason)", at: key) }
         return duration.seconds
     }
 

@@ -55,19 +55,10 @@ extension SnapshotCommands {
             if node.format == .json { FileHandles.print(json) } else { FileHandles.print(status.text) }
         }
 
-        /// Refuses a change to `1M`: if months are meant, the new snapshots prune all earlier ones within minutes.
-        private func parseInterval(_ text: String) throws -> Int64 {
-            if let duration = DurationText(text), duration.mayMeanMonths, let reason = duration.warning {
-                let current = try? node.send(GetBackupStatusRequest())
-                guard current?.intervalSeconds.map(Int64.init) == duration.seconds else {
-                    throw CommandFailure("'\(text)' (--every) \(reason)")
-                }
-            }
-            return try DurationText.seconds(text, option: "--every", max: ScheduleSettings.intervalSecondsMax)
-        }
-
         private func changeSchedule() throws {
-            let seconds = try interval.map(parseInterval)
+            let seconds = try interval.map {
+                try DurationText.seconds($0, option: "--every", max: ScheduleSettings.intervalSecondsMax)
+            }
             let current =
                 seconds != nil && keptCount != nil
                 ? nil : try node.send(GetBackupStatusRequest())

@@ -8,12 +8,10 @@ enum Schedule {
 
     static func parse(_ text: String) throws(InvalidValue) -> Schedule {
         if text.hasPrefix("cron(") || text.hasPrefix("rate(") { return .expression(text) }
-        guard let duration = DurationText(text), !duration.mayMeanMonths, duration.seconds % 3_600 == 0,
+        guard let duration = try DurationText(text), duration.seconds % 3_600 == 0,
             case let hours = duration.seconds / 3_600, (4...24_000).contains(hours)
         else {
-            throw InvalidValue(
-                DurationText(text)?.warning
-                    ?? "is not a schedule from 4h to 1000d in whole hours, or one like 'cron(0 16 ? * SAT *)'")
+            throw InvalidValue("is not a schedule from 4h to 1000d in whole hours, or one like 'cron(0 16 ? * SAT *)'")
         }
         // 24h is not 1d: a rate in hours has a rotation window of one hour, and one in days has the whole day.
         let isInDays = hours % 24 == 0 && !text.lowercased().contains("h")
