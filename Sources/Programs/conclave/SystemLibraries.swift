@@ -19,8 +19,8 @@ enum SystemLibraries {
         }
         // Some FIPS providers have every algorithm, and an upgrade must not stop a node that runs with one.
         if OpenSSLLibrary.isFIPSMode {
-            FileHandles.printToStandardError(
-                "Warning: OpenSSL is in FIPS mode, which a node does not support; an update of OpenSSL may stop it.")
+            FileHandles.warn(
+                "OpenSSL is in FIPS mode, which a node does not support; an update of OpenSSL may stop it.")
         }
     }
 

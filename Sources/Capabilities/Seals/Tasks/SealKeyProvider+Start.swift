@@ -17,11 +17,11 @@ extension SealKeyProvider {
         }
     }
 
-    /// Tries the route to each KMS seal behind a proxy, and warns of those that are up but that it does not lead to.
+    /// Tries the route to each KMS seal behind a proxy, and returns a clause for each that is up but that it does not lead to.
     ///
     /// - Parameter isOpen: Whether a file or shares have opened the keyring.
     /// - Throws: If that leaves the node no seal to wait for. A KMS that is down is no reason not to start.
-    package func checkRoutes(to labels: [SealLabel], isOpen: Bool) async throws(CommandFailure) {
+    package func routeProblems(to labels: [SealLabel], isOpen: Bool) async throws(CommandFailure) -> [String] {
         var problems: [String] = []
         for label in labels {
             guard case .kms(let key, _) = label.source,
@@ -33,6 +33,6 @@ extension SealKeyProvider {
         if !isOpen, !problems.isEmpty, problems.count == awaitedCount {
             throw CommandFailure(problems.joined(separator: ". "))
         }
-        for problem in problems { FileHandles.printToStandardError("Warning: \(problem)") }
+        return problems
     }
 }
