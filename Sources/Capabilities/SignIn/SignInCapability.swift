@@ -19,7 +19,7 @@ package struct SignInCapability: SimpleCapability {
     package static var auditActions: [any DocumentedAuditAction] { SignInAuditAction.allCases }
     package static var findingCodes: [any FindingCode] { SignInFindingCode.allCases }
     package static var limits: [LimitSection] { SignInLimits.sections }
-    package static var commands: [any ParsableCommand.Type] { [SignInCommands.self] }
+    package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 
     package static var adminRequests: [any AdminRequest.Type] {

@@ -6,6 +6,7 @@ internal import CommandLine
 internal import Dev
 internal import EntryPoint
 internal import Everyday
+internal import Exposure
 internal import Glibc
 internal import Import
 internal import Kubernetes
@@ -15,6 +16,7 @@ internal import Operator
 internal import Recovery
 internal import Rotation
 internal import Runner
+internal import SignIn
 
 /// The program: `conclave serve` runs a node, `conclave setup` sets one up.
 @main
@@ -31,7 +33,7 @@ struct Conclave: AsyncParsableCommand, Sendable {
                 ImportCommands.self, LoginCommand.self, LogoutCommand.self, WhoamiCommand.self, OperatorGroup.self,
                 SecretGroup.self,
                 RenderCommand.self, RunCommand.self, CompletionCommand<Self>.self, DumpReferenceCommand.self,
-                SetupCommand.self, WithCommand.self, TopLevelCheckCommand.self,
+                SetupCommand.self, WithCommand.self, TopLevelCheckCommand.self, SignInGroup.self,
             ] + capabilities.flatMap { $0.commands }
         ))
 
@@ -86,6 +88,14 @@ struct FunctionGroup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "function", abstract: "Register the functions that rotate secrets, and run them.",
         subcommands: FunctionCommands.subcommands + [RunnerCommand.self])
+}
+
+struct SignInGroup: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "sign-in",
+        abstract: "Let people sign in with their company's account; list and end their sessions.",
+        discussion: "Example:\n  conclave sign-in grant --group payments --role payments",
+        subcommands: SignInCommands.subcommands + [EndSessionsCommand<KnownPeople>.self])
 }
 
 struct RotationCommandGroup: AsyncParsableCommand {

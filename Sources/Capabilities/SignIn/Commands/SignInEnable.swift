@@ -76,7 +76,7 @@ extension SignInCommands {
             if node.format == .json { return FileHandles.print(json) }
             let endedSessionsNotice =
                 answer.endedSessions == 0
-                ? "" : " Ended \(describeCount(sessions: answer.endedSessions)) of the former provider or client."
+                ? "" : " Ended \(answer.endedSessions.counted("session")) of the former provider or client."
             FileHandles.print(
                 """
                 Sign-in is enabled, but the settings are not tested yet.\(endedSessionsNotice)
