@@ -80,6 +80,9 @@ struct ApplyCommand: AsyncParsableCommand {
         guard !export || !prune && options.format == .text else {
             throw ValidationError("--export prints YAML, and takes neither --prune nor --format json.")
         }
+        guard !export || secretsDir == nil else {
+            throw ValidationError("--export writes no secrets; leave out --secrets-dir.")
+        }
     }
 
     func run() async throws {

@@ -3,7 +3,7 @@ internal import CommandLine
 internal import Crypto
 internal import Logging
 
-/// Reports the values that ArgumentParser drops silently: an option that is not an array keeps only its last value.
+/// Refuses the values that ArgumentParser drops silently: an option that is not an array keeps only its last value.
 /// Messages quote no value, since a URL or a command may contain a credential.
 struct RepeatedOptions {
     /// An argument in ArgumentParser's help dump, which is its only public description of a command's options.
@@ -31,8 +31,8 @@ struct RepeatedOptions {
         let command: Command
     }
 
-    /// Options that decide who may give access, so that differing values are an error.
-    private static let strictOptions: Set = ["--approvers"]
+    /// Changes only how a result is printed, so a wrapper may set it and its caller override it.
+    private static let overridableOption = "--format"
     private static let negationPrefix = "--no-"
 
     let declarations: [Declaration]
@@ -43,20 +43,21 @@ struct RepeatedOptions {
         declarations = try JSONText.value(HelpDump.self, from: json).command.arguments ?? []
     }
 
-    /// Prints a warning for each dropped value in a command line that has parsed as `command`.
+    /// Throws if a value is dropped in a command line that has parsed as `command`.
+    ///
+    /// A service only logs that. Units and charts append arguments to override their own, and a refusal would keep the
+    /// service down.
     static func check(_ arguments: [String], of command: any ParsableCommand.Type) throws {
         guard mayRepeat(arguments) else { return }
         let options = try Self(of: command)
-        // The standard error of a service is a log, with one JSON object per line.
-        let isService = options.declaration(of: "--log-level") != nil
-        for warning in try options.warnings(for: arguments) {
-            if isService {
-                Logger(label: "conclave") { _ in JSONLogHandler(logLevel: .warning) }.warning("\(warning)")
-            } else {
-                FileHandles.printToStandardError("Warning: \(warning).")
-            }
+        for conflict in options.conflicts(in: arguments) {
+            guard options.isService else { throw ValidationError("\(conflict); give it once.") }
+            Logger(label: "conclave") { _ in JSONLogHandler(logLevel: .warning) }
+                .warning("\(conflict); the last one is used")
         }
     }
+
+    var isService: Bool { declarations.contains { $0.spellings.contains("--log-level") } }
 
     /// A quick test that saves most command lines the milliseconds of a help dump. It assumes that an option has only
     /// one long name.
@@ -65,32 +66,26 @@ struct RepeatedOptions {
         return Set(names).count < names.count || names.count > 1 && names.contains { !$0.hasPrefix("--") }
     }
 
-    /// Repeating the same value drops nothing, and gives no warning.
-    func warnings(for arguments: [String]) throws(ValidationError) -> [String] {
+    /// One clause for each option with a dropped value. Repeating the same value drops nothing.
+    func conflicts(in arguments: [String]) -> [String] {
         let given = Self.occurrences(in: arguments)
-        var warnings: [String] = []
-        for declaration in declarations where !declaration.isRepeating {
-            guard let name = declaration.preferredName?.spelling else { continue }
+        return declarations.filter { !$0.isRepeating }.compactMap { declaration in
+            guard let name = declaration.preferredName?.spelling, name != Self.overridableOption else { return nil }
             if declaration.kind == .flag {
-                let forms = given.map(\.name).filter { Self.withoutNegation($0) == name }
-                guard let last = forms.last, let other = forms.first(where: { $0 != last }) else { continue }
-                warnings.append("\(other) is ignored, since \(last) follows it")
-            } else if Set(given.filter { declaration.spellings.contains($0.name) }.map(\.value)).count > 1 {
-                guard !Self.strictOptions.contains(name) else { throw ValidationError("Give \(name) once.") }
-                warnings.append("\(name) is given more than once, and only its last value is used")
+                let forms = Set(given.map(\.name).filter { Self.withoutNegation($0) == name })
+                return forms.count > 1 ? "\(name) is given both with and without \(Self.negationPrefix)" : nil
             }
+            let values = Set(given.filter { declaration.spellings.contains($0.name) }.map(\.value))
+            return values.count > 1 ? "\(name) is given more than once, with different values" : nil
         }
-        return warnings
     }
-
-    private func declaration(of name: String) -> Declaration? { declarations.first { $0.spellings.contains(name) } }
 
     /// Returns each option or flag before `--`, with the text that is its value if it takes one. The parser accepts a
     /// value that looks like an option only in the form `--name=value`.
     private static func occurrences(in arguments: [String]) -> [(name: String, value: String?)] {
         let words = arguments.prefix { $0 != "--" }
         return words.indices.filter { words[$0].hasPrefix("-") && words[$0] != "-" }.map { index in
-            let parts = words[index].split(separator: "=", maxSplits: 1)
+            let parts = words[index].split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             return (String(parts[0]), parts.count > 1 ? String(parts[1]) : words.dropFirst(index + 1).first)
         }
     }

@@ -10,17 +10,17 @@ struct CommandConventionTests {
         [command] + command.configuration.subcommands.flatMap { commands(under: $0) }
     }
 
-    private func warnings(_ line: String) throws -> [String] {
+    private func conflicts(_ line: String) throws -> [String] {
         let arguments = line.split(separator: " ").map(String.init)
         guard RepeatedOptions.mayRepeat(arguments) else { return [] }
-        return try RepeatedOptions(of: CommandPath(arguments, under: Conclave.self).command).warnings(for: arguments)
+        return try RepeatedOptions(of: CommandPath(arguments, under: Conclave.self).command).conflicts(in: arguments)
     }
 
     private func suggestion(_ line: String) -> String? {
         CommandSuggestion.message(for: line.split(separator: " ").map(String.init), of: Conclave.self)
     }
 
-    @Test func everyRepeatedOptionAddsUpOrIsReported() throws {
+    @Test func everyRepeatedOptionAddsUpOrConflicts() throws {
         var count = 0
         for command in commands(under: Conclave.self) where command.configuration.subcommands.isEmpty {
             let options = try RepeatedOptions(of: command)
@@ -29,9 +29,9 @@ struct CommandConventionTests {
                 for spelling in option.spellings {
                     count += 1
                     let arguments = [spelling, "a", "\(name)=b"]
-                    let warning = "\(name) is given more than once, and only its last value is used"
-                    let expected: [String]? = option.isRepeating ? [] : name == "--approvers" ? nil : [warning]
-                    let actual = try? options.warnings(for: arguments)
+                    let conflict = "\(name) is given more than once, with different values"
+                    let expected = option.isRepeating || name == "--format" ? [] : [conflict]
+                    let actual = options.conflicts(in: arguments)
                     #expect(RepeatedOptions.mayRepeat(arguments) && actual == expected, "\(command) \(spelling)")
                 }
             }
@@ -44,14 +44,41 @@ struct CommandConventionTests {
         "run --profile a -- program --profile b", "access request a --reason=--for --for 1h",
         "access request a --approvers x --approvers x",
     ])
-    func noWarningIfNothingIsDropped(line: String) throws {
-        #expect(try warnings(line).isEmpty)
+    func noConflictIfNothingIsDropped(line: String) throws {
+        #expect(try conflicts(line).isEmpty)
     }
 
-    @Test func overriddenFlagIsReported() throws {
+    @Test func flagConflictsWithItsNegation() throws {
         #expect(
-            try warnings("operator snapshot schedule --continuous --no-continuous")
-                == ["--continuous is ignored, since --no-continuous follows it"])
+            try conflicts("operator snapshot schedule --continuous --no-continuous")
+                == ["--continuous is given both with and without --no-"])
+    }
+
+    @Test func onlyServicesAndTheirChecksTakeAnOverride() throws {
+        let services = try commands(under: Conclave.self).filter { try RepeatedOptions(of: $0).isService }
+        let expected = ["serve", "check", "operator check", "agent run", "function runner"].map {
+            CommandPath(words: $0, under: Conclave.self).command
+        }
+        #expect(Set(services.map { ObjectIdentifier($0) }) == Set(expected.map { ObjectIdentifier($0) }))
+    }
+
+    @Test(arguments: [
+        "cluster verify --accept-data-loss", "cluster verify --yes", "region compare a --yes",
+        "apply --export --yes",
+    ])
+    func consentThatIsNotNeededIsAccepted(line: String) throws {
+        _ = try Conclave.parseAsRoot(line.split(separator: " ").map(String.init))
+    }
+
+    @Test(arguments: [
+        "--for 1h", "--require-mfa", "--approvers s", "--approver-person p", "--approvers s --max-duration 1h",
+        "--approvers s --rotate-after", "--approvers s --show-names",
+    ])
+    func revokeRefusesTheTermsOfAGrant(terms: String) throws {
+        let options = "--team t --read a \(terms)".split(separator: " ").map(String.init)
+        _ = try Conclave.parseAsRoot(["access", "grant"] + options)
+        let error = try #require(throws: (any Error).self) { try Conclave.parseAsRoot(["access", "revoke"] + options) }
+        #expect(Conclave.message(for: error).contains("removes the whole grant"))
     }
 
     @Test func everyCommandOfAnIntentNamesTheOthersInItsHelp() {

@@ -52,10 +52,12 @@ extension AccessCommands {
 
     struct Revoke: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "revoke", abstract: "Remove what 'conclave access grant' added with the same options.",
+            commandName: "revoke",
+            abstract: "Remove what 'conclave access grant' added for the same grantee and secrets.",
             discussion: """
-                It then lists the other statements that may still allow reading any of these secrets, and whatever \
-                else gives the grantee access, also to keys.
+                It removes the whole grant for good, and so refuses terms such as --for and --approvers. It then lists \
+                the other statements that may still allow reading any of these secrets, and whatever else gives the \
+                grantee access, also to keys.
 
                 Example:
                   conclave access revoke --team payments --read 'prod/payments/*'
@@ -64,12 +66,16 @@ extension AccessCommands {
         @OptionGroup var target: SecretGrantOptions
         @OptionGroup var options: ClientOptions
 
-        func run() async throws {
-            if !target.termOptions.isEmpty {
-                FileHandles.printToStandardError(
-                    "Warning: revoke ignores \(target.termOptions.joined(separator: ", ")); it removes the whole grant, permanently."
+        func validate() throws {
+            guard target.termOptions.isEmpty else {
+                throw ValidationError(
+                    "Nothing was changed, since revoke removes the whole grant, permanently. To do that, leave out "
+                        + "\(target.termOptions.joined(separator: ", ")). To change a grant's terms, repeat 'conclave access grant'."
                 )
             }
+        }
+
+        func run() async throws {
             if target.isForPeople { return try await revokeFromPeople() }
             let (grantee, grant, repository) = try await target.resolve(options)
             if let repository, try await !repository.exists() {
@@ -125,7 +131,7 @@ extension AccessCommands {
             guard changed else {
                 throw CommandFailure(
                     "\(grantee.displayName) has no grant --\(grant.access) \(grant.pattern.text.shellQuoted), so nothing was changed; "
-                        + "give the same options as to 'conclave access grant'")
+                        + "name the grantee and the secrets as in 'conclave access grant'")
             }
         }
     }

@@ -105,19 +105,18 @@ package struct ClusterRecover<Main: Program>: AsyncParsableCommand, NodeFilesCom
                 of: store, at: fork, isSalvage: false, flags: backup.settingValues.merging(s3.settingValues) { $1 },
                 node: directory, scratch: directory, sealKeyFile: sealPath, now: WallClock.now)
         }
-        let acceptsLoss = confirmation.isConfirmed
-        if let reason = plan.blockedReason, acceptsLoss { throw CommandFailure(reason) }
-        if acceptsLoss { try await refounding.takeOver(at: WallClock.now, then: plan.backup?.commands ?? []) }
+        let isRecovered = confirmation.isConfirmed && plan.blockedReason == nil
+        var failure: CommandFailure?
+        if isRecovered {
+            try await refounding.takeOver(at: WallClock.now, then: plan.backup?.commands ?? [])
+        } else if !confirmation.isDryRun, !plan.isOnlyMemberAlready {
+            failure =
+                plan.blockedReason.map { CommandFailure("nothing was changed: \($0)") } ?? confirmation.missingConsent()
+        }
         let startCommand = directory.startCommand(
             sealKeyFile: sealPath, api: ownRecord.apiAddress, peers: ownRecord.peerAddress)
-        FileHandles.print(
-            format == .json
-                ? JSONText.line(plan.report(isRecovered: acceptsLoss))
-                : plan.text(isRecovered: acceptsLoss, startCommand: startCommand))
-        if plan.blockedReason == nil {
-            confirmation.warnIfImplicitPreview()
-        } else if !confirmation.isDryRun {
-            FileHandles.printToStandardError("Warning: nothing was changed, and this node cannot be recovered now.")
-        }
+        let text = plan.text(isRecovered: isRecovered, startCommand: startCommand)
+        try CommandReport(plan.report(isRecovered: isRecovered), verbatim: ColouredText(text), failure: failure)
+            .print(as: format)
     }
 }

@@ -22,7 +22,8 @@ struct OperatorResume: AsyncParsableCommand {
             After the clocks have jumped by more than a day, it confirms the new time, and lists the deletions that \
             are then due. In a script, that needs --accept-data-loss.
 
-            With --strict, every warning gives status 1.
+            The exit status is 1 if a part of the plan is left undone, or if a rotation does not run, as in 'conclave \
+            rotation resume'. A region that the plan lists as not answering is no failure: it is resumed once it answers.
 
             Confirm only if the original is gone for good. Never run it in a rehearsal. \
             A paired region refuses it while the original answers.
@@ -90,17 +91,22 @@ struct OperatorResume: AsyncParsableCommand {
         if isText { FileHandles.print(result.resultText) }
         // Rotations wait for a region that needs another decision, since it may have a newer password.
         let report = result.resumesRotations && result.failure == nil ? try await rotation.resume(on: node) : nil
-        if !isText {
-            FileHandles.print(JSONText.line(Output(plan: result, isDone: result.failure == nil, rotation: report)))
+        let heldRegions = result.heldRegions ?? []
+        var remainder = report?.remainder(noWait: rotation.noWait, pausedRegions: heldRegions) ?? ResumeRemainder()
+        for warning in result.warnings { remainder.add(warning, isFailure: false) }
+        if let failure = result.failure { remainder.add(failure, isFailure: true) }
+        if let problem = result.backupProblem {
+            remainder.add("this node cannot save backups: \(problem)", isFailure: true)
         }
-        if let failure = result.failure { throw CommandFailure(failure) }
-        var warnings = result.warnings + (report?.warnings ?? [])
         if plan.clockJump != nil, result.clockJump == nil {
-            warnings.append(
-                "the new time is not confirmed, so deletions still wait; if the clocks are right, pass --accept-data-loss"
-            )
+            remainder.add(
+                "the new time is not confirmed, so deletions still wait; if the clocks are right, pass --accept-data-loss",
+                isFailure: true)
         }
-        try rotation.warn(warnings)
+        try CommandReport(
+            Output(plan: result, isDone: result.failure == nil, rotation: report),
+            verbatim: ColouredText(report?.loginText ?? ""), warnings: remainder.warnings, failure: remainder.failure
+        ).print(as: node.format)
     }
 
     private func send(confirming plan: String?) throws -> ResumePlan {

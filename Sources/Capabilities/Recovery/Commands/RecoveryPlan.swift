@@ -42,6 +42,9 @@ struct RecoveryPlan {
         }
     }
 
+    /// Whether the node is where a recovery would take it.
+    var isOnlyMemberAlready: Bool { nextStep == .refuse && !survey.isDamaged && survey.membership.allVoters == [node] }
+
     /// Why this node must not be made the only member; nil if recovery is allowed.
     var blockedReason: String? {
         guard nextStep == .refuse else { return nil }
@@ -49,7 +52,7 @@ struct RecoveryPlan {
             return "this node's log is damaged, and \(Self.list(reachableNodes)) may have more. "
                 + "Stop all nodes, and recover the one that has the latest entry"
         }
-        if survey.membership.allVoters == [node] { return "node \(node) is the only member already; start it" }
+        if isOnlyMemberAlready { return "node \(node) is the only member already; start it" }
         let (answer, they) = reachableNodes.count == 1 ? ("answers", "it is") : ("answer", "they are")
         return
             "\(Self.list(reachableNodes)) \(answer). Together with this node \(they) a majority. Do not recover: start this node, and nothing is lost"

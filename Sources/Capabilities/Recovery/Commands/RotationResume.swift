@@ -16,6 +16,9 @@ package struct RotationResume: AsyncParsableCommand {
             Runners then check the login of each rotated database secret, and its rotation waits until the login works. The checks continue \
             if you interrupt the command. Run it again to repeat those that have not succeeded.
 
+            The exit status is 1 if a rotation stays dormant. Unless you pass --no-wait, it is also 1 if a rotation waits \
+            for its login or for a standby region.
+
             Example:
               conclave rotation resume --data-dir /var/lib/conclave
             """)
@@ -27,7 +30,9 @@ package struct RotationResume: AsyncParsableCommand {
 
     package func run() async throws {
         let report = try await options.resume(on: node)
-        if node.format == .json { FileHandles.print(JSONText.line(report)) }
-        try options.warn(report.warnings)
+        let remainder = report.remainder(noWait: options.noWait)
+        try CommandReport(
+            report, verbatim: ColouredText(report.loginText), warnings: remainder.warnings, failure: remainder.failure
+        ).print(as: node.format)
     }
 }

@@ -9,16 +9,17 @@ struct RotationResumeOptions: ParsableArguments {
     /// How long to wait for login checks while no runner works on them.
     private static let idleTimeout = Swift.Duration.seconds(20)
 
-    @Flag(help: "Exit with status 1 if a login is refused or not checked.")
-    var strict = false
-    @Flag(help: "Do not wait for the login checks. 'conclave status' shows their results.")
+    @Flag(
+        help:
+            "Do not wait for the login checks, nor fail for a standby that does not answer. 'conclave status' shows the results."
+    )
     var noWait = false
     @Flag(help: "Stop waiting for a standby region that does not answer. Make sure that it has not taken over.")
     var withoutStandby = false
     @Flag(help: "Resume with this region's functions, even if they differ from the former primary's.")
     var useOwnFunctions = false
 
-    /// Resumes rotations, and waits for the login checks. Prints the results if the format is text.
+    /// Resumes rotations, and waits for the login checks. In text, it prints before the wait what is known by then.
     func resume(on node: LocalNodeOptions) async throws -> RotationResumeReport {
         let resumed = try node.send(
             ResumeRotationsRequest(
@@ -42,20 +43,12 @@ struct RotationResumeOptions: ParsableArguments {
                 FileHandles.print("Rotations no longer wait for the standby region \(region).\n")
             }
         }
-        let count = resumed.loginCheckCount
-        if count > 0 {
-            if !noWait { try await waitForChecks(total: count, on: node) }
-            let problems = try node.send(ListLoginProblemsRequest())
-            output.loginProblems = problems
-            if node.format == .text { FileHandles.print(Self.loginText(problems, total: count)) }
+        output.loginCheckCount = resumed.loginCheckCount
+        if resumed.loginCheckCount > 0 {
+            if !noWait { try await waitForChecks(total: resumed.loginCheckCount, on: node) }
+            output.loginProblems = try node.send(ListLoginProblemsRequest())
         }
         return output
-    }
-
-    /// Prints the warnings, and fails if there are any and `--strict` was given.
-    func warn(_ messages: [String]) throws {
-        for message in messages { FileHandles.printToStandardError("Warning: \(message).") }
-        if strict, !messages.isEmpty { throw ExitCode.failure }
     }
 
     /// Returns when no check is pending, or when no runner has worked on one for ``idleTimeout``.
@@ -97,23 +90,18 @@ struct RotationResumeOptions: ParsableArguments {
         guard !dormant.isEmpty else { return summary }
         return summary + TextTable.text(["SECRET", "CAUSE"], dormant.map { [$0.arn, $0.detail] })
     }
-
-    private static func loginText(_ problems: [LoginChecks.Problem], total: Int) -> String {
-        let refusedCount = problems.count { $0.status == .refused }
-        let summary =
-            "Logins to check: \(total). Refused: \(refusedCount). Unchecked: \(problems.count - refusedCount).\n"
-        guard !problems.isEmpty else { return summary }
-        return summary
-            + TextTable.text(
-                ["LOGIN", "SECRET", "CAUSE"], problems.map { [$0.status.rawValue, $0.arn, $0.detail] })
-    }
 }
 
 /// The output of `conclave rotation resume --format json`.
 struct RotationResumeReport: Encodable {
+    private enum CodingKeys: CodingKey {
+        case done, overdue, deletedAt, loginProblems, takenOverCount, functions, dormant, awaitedRegions, skippedRegions
+    }
+
     let done = true
     var overdue: [OverdueDeletion]?
     var deletedAt: String?
+    var loginCheckCount = 0
     var loginProblems: [LoginChecks.Problem]?
     var takenOverCount: Int?
     var functions: [DormancyReport.Function]?
@@ -121,19 +109,36 @@ struct RotationResumeReport: Encodable {
     var awaitedRegions: [String]?
     var skippedRegions: [String]?
 
-    var warnings: [String] {
-        var warnings: [String] = []
-        if let regions = awaitedRegions?.joined(separator: ", ") {
-            warnings.append(
-                "secrets with a standby in \(regions) are not rotated until it confirms that it has not taken over; "
-                    + "restore the link, or pass --without-standby if you know that it has not")
+    var loginText: String {
+        guard let problems = loginProblems else { return "" }
+        let refusedCount = problems.count { $0.status == .refused }
+        let summary =
+            "Logins to check: \(loginCheckCount). Refused: \(refusedCount). Unchecked: \(problems.count - refusedCount).\n"
+        guard !problems.isEmpty else { return summary }
+        return summary
+            + TextTable.text(
+                ["LOGIN", "SECRET", "CAUSE"], problems.map { [$0.status.rawValue, $0.arn, $0.detail] })
+    }
+
+    /// Says which rotations do not run yet. That is a failure, unless the operator has chosen not to wait for it.
+    ///
+    /// - Parameter pausedRegions: The regions that the operator has agreed to go on without.
+    func remainder(noWait: Bool, pausedRegions: [String] = []) -> ResumeRemainder {
+        var remainder = ResumeRemainder()
+        if let regions = awaitedRegions {
+            remainder.add(
+                "secrets with a standby in \(regions.joined(separator: ", ")) are not rotated until it confirms that it has not taken over; "
+                    + "restore the link, or pass --without-standby if you know that it has not",
+                isFailure: !noWait && !regions.allSatisfy(pausedRegions.contains))
         }
         if dormant?.isEmpty == false {
-            warnings.append(
-                "some rotations are still dormant; fix each cause, and run 'conclave rotation resume' again")
-        } else if loginProblems?.isEmpty == false {
-            warnings.append("not every login is known to work; 'conclave status' shows the fix for each")
+            remainder.add(
+                "some rotations are still dormant; fix each cause, and run 'conclave rotation resume' again",
+                isFailure: true)
+        } else if let loginProblems, !loginProblems.isEmpty {
+            remainder.add(
+                "not every login is known to work; 'conclave status' shows the fix for each", isFailure: !noWait)
         }
-        return warnings
+        return remainder
     }
 }

@@ -84,7 +84,6 @@ extension ResumePlan {
         linkWarnings + regions.compactMap(\.takeoverWarning) + regions.compactMap(\.wideningWarning)
             + regions.compactMap(\.revocationWarning) + regions.compactMap(\.newerHereWarning)
             + (newerBackup?.warnings ?? [])
-            + (backupProblem.map { ["this node cannot save backups: \($0)"] } ?? [])
     }
 
     /// One clause for each region that the leader will resume later.

@@ -9,6 +9,12 @@ protocol RegionPlan: Codable {
     var text: String { get }
     /// False if there is nothing to confirm.
     var hasChanges: Bool { get }
+    /// Why the command cannot do what was asked, as a clause. Without one, a plan without changes already holds.
+    var obstacle: String? { get }
+}
+
+extension RegionPlan {
+    var obstacle: String? { nil }
 }
 
 /// A ``Confirmation`` that is valid only for the plan that the operator has read.
@@ -21,20 +27,27 @@ struct PlanConfirmation: ParsableArguments {
     ///
     /// - Parameter confirmationText: What the operator must type to confirm.
     /// - Parameter makeRequest: Builds the request from whether it is confirmed and the ID of the confirmed plan.
-    func runOrPreview<Request: AdminRequest>(
+    func run<Request: AdminRequest>(
         typing confirmationText: String, _ node: LocalNodeOptions, _ makeRequest: (Bool, String?) -> Request
     ) throws where Request.Answer: RegionPlan {
         var confirmedPlan = plan?.trimmed
         guard confirmedPlan == nil || confirmation.hasConsentFlag else {
             throw CommandFailure("--plan goes with --accept-data-loss")
         }
-        try confirmation.runOrPreview(typing: confirmationText, node.format) { isConfirmed in
-            let (body, json) = try node.sendKeepingJSON(makeRequest(isConfirmed, confirmedPlan))
-            if node.format == .json { FileHandles.print(json) } else { FileHandles.print(body.text) }
-            guard !isConfirmed else { return }
-            confirmedPlan = body.plan
-            if node.format == .text { FileHandles.print("This is plan \(body.plan).\n") }
-            if !body.hasChanges { throw ExitCode.success }
+        func send(isConfirmed: Bool) throws -> Request.Answer {
+            let (answer, json) = try node.sendKeepingJSON(makeRequest(isConfirmed, confirmedPlan))
+            if node.format == .json { FileHandles.print(json) } else { FileHandles.print(answer.text) }
+            if let obstacle = answer.obstacle, !confirmation.isDryRun {
+                throw CommandFailure("nothing was changed, since \(obstacle)")
+            }
+            return answer
         }
+        if !confirmation.isConfirmed {
+            let shown = try send(isConfirmed: false)
+            if node.format == .text { FileHandles.print("This is plan \(shown.plan).\n") }
+            guard shown.hasChanges, try confirmation.confirm(typing: confirmationText, node.format) else { return }
+            confirmedPlan = shown.plan
+        }
+        _ = try send(isConfirmed: true)
     }
 }

@@ -95,15 +95,14 @@ struct RegionAccountsCommands: AsyncParsableCommand {
                     : "will be deactivated in ALL regions, unless you pass --keep-home-keys"
                 FileHandles.printToStandardError("Warning: access keys that were revoked here \(effect): \(keys).")
             }
-            try confirmation.runOrPreview(typing: account, node.format) { isConfirmed in
-                guard isConfirmed else {
-                    let plan =
-                        "The users, groups, roles and policies of the account \(account) here will be lost. Its secrets and root keys stay.\n"
-                    return FileHandles.print(node.format == .json ? "{\"done\":false}\n" : plan)
-                }
-                try node.send(ReplaceAccountRequest(account: account, keepsHomeKeys: keepHomeKeys))
-                node.printSuccess("The account \(account) will be as the home region has it.")
+            if !confirmation.isConfirmed {
+                let plan =
+                    "The users, groups, roles and policies of the account \(account) here will be lost. Its secrets and root keys stay.\n"
+                try CommandReport(["done": false], verbatim: ColouredText(plan)).print(as: node.format)
             }
+            guard try confirmation.confirm(typing: account, node.format) else { return }
+            try node.send(ReplaceAccountRequest(account: account, keepsHomeKeys: keepHomeKeys))
+            node.printSuccess("The account \(account) will be as the home region has it.")
         }
     }
 

@@ -111,7 +111,7 @@ struct RegionCommands: AsyncParsableCommand {
 
         func run() async throws {
             let region = region.trimmed
-            try confirmation.runOrPreview(typing: region, node) {
+            try confirmation.run(typing: region, node) {
                 RejoinRegionRequest(region: region, acceptsLoss: $0, discardsHistory: discardHistory, planID: $1)
             }
         }
@@ -135,7 +135,7 @@ struct RegionCommands: AsyncParsableCommand {
 
         func run() async throws {
             let region = region.trimmed
-            try confirmation.runOrPreview(typing: region, node) {
+            try confirmation.run(typing: region, node) {
                 PromoteRegionRequest(region: region, acceptsLoss: $0, planID: $1)
             }
         }

@@ -106,6 +106,13 @@ struct RegionRejoin: RegionPlan, Sendable {
 
     var hasChanges: Bool { !isEmpty || isHomeSuperseded }
 
+    var obstacle: String? {
+        guard !hasChanges else { return nil }
+        if isUnpaired == true { return "region \(region) is not paired; check the name with 'conclave region list'" }
+        guard isTakeoverPending == true || isTakeoverUnknown == true else { return nil }
+        return "no promotion of region \(region) is known here yet; restore the link, and run this command again"
+    }
+
     var text: String {
         (isEmpty ? emptyPlanText : planText) + sessionsText + differencesText + deletedText + unmatchedRulesText
             + pausedText + doneText

@@ -29,8 +29,7 @@ struct AuthorityCommand: NodeFilesCommand {
         } catch {
             // No warning before a node's first start, where `kubectl logs` would merge it into the file.
             if access(directory.knownNodesFile, F_OK) == 0 {
-                FileHandles.printToStandardError(
-                    "Warning: this lacks the CA of any standby or primary region: \(error)")
+                FileHandles.warn("this lacks the CA of any standby or primary region: \(error)")
             }
         }
         FileHandles.print(pem)

@@ -136,8 +136,7 @@ extension ClusterCommands {
         var id: UInt64
 
         func run() async throws {
-            try running.remove(node: id)
-            running.printSuccess("Node \(id) is removed.")
+            try running.remove(node: id, saying: "Node \(id) is removed.")
         }
     }
 
@@ -165,8 +164,7 @@ extension ClusterCommands {
                 guard ContinuousClock.now < deadline else { throw CommandFailure(problem) }
                 try await Task.sleep(for: .milliseconds(100))
             }
-            try running.remove(node: id)
-            running.printSuccess("Node \(successor) has taken the place of node \(id).")
+            try running.remove(node: id, saying: "Node \(successor) has taken the place of node \(id).")
         }
 
         /// Returns why the successor cannot replace the node yet, or nil if it can.
@@ -196,10 +194,9 @@ extension ClusterCommands {
 }
 
 extension LocalNodeOptions {
-    /// Removes a node, and prints warnings on standard error about any of its data that could not be saved.
-    fileprivate func remove(node id: UInt64) throws {
-        for warning in try send(RemoveNodeRequest(number: id)).warnings {
-            FileHandles.printToStandardError(warning)
-        }
+    /// Removes a node, and warns about any of its data that could not be saved.
+    fileprivate func remove(node id: UInt64, saying message: String) throws {
+        let warnings = try send(RemoveNodeRequest(number: id)).warnings
+        try CommandReport(["done": true], verbatim: ColouredText(message + "\n"), warnings: warnings).print(as: format)
     }
 }

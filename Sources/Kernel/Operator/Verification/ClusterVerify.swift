@@ -28,9 +28,6 @@ package struct ClusterVerify: ParsableCommand {
     package init() {}
 
     package func validate() throws {
-        if confirmation.hasConsentFlag, repairFrom == nil {
-            throw ValidationError("--accept-data-loss goes only with --repair-from")
-        }
         if confirmation.isDryRun, repairFrom == nil { throw ValidationError("--dry-run goes only with --repair-from") }
     }
 
@@ -40,7 +37,7 @@ package struct ClusterVerify: ParsableCommand {
         let answer = Result { try node.send(VerifyStatesRequest()) }
         progress.end()
         let report = try answer.get()
-        FileHandles.print(node.format == .json ? JSONText.line(report) : report.text)
+        try CommandReport(report, verbatim: ColouredText(report.text)).print(as: node.format)
         guard report.isHealthy else { throw ExitCode(1) }
     }
 
@@ -48,12 +45,13 @@ package struct ClusterVerify: ParsableCommand {
         func requestRepair(isConfirmed: Bool) throws -> RepairPlan {
             try node.send(RepairStatesRequest(source: source, isConfirmed: isConfirmed))
         }
-        func printPlan(_ plan: RepairPlan) { FileHandles.print(node.format == .json ? JSONText.line(plan) : plan.text) }
-        let plan = try requestRepair(isConfirmed: false)
-        guard !plan.replaced.isEmpty else { return printPlan(plan) }
-        try confirmation.runOrPreview(typing: "repair", node.format) { isConfirmed in
-            printPlan(isConfirmed ? try requestRepair(isConfirmed: true) : plan)
+        func print(_ plan: RepairPlan) throws {
+            try CommandReport(plan, verbatim: ColouredText(plan.text)).print(as: node.format)
         }
+        let plan = try requestRepair(isConfirmed: false)
+        if plan.replaced.isEmpty || !confirmation.isConfirmed { try print(plan) }
+        guard !plan.replaced.isEmpty, try confirmation.confirm(typing: "repair", node.format) else { return }
+        try print(requestRepair(isConfirmed: true))
     }
 }
 
