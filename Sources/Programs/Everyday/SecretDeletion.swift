@@ -9,6 +9,9 @@ struct SecretDelete: AsyncParsableCommand {
         commandName: "delete", abstract: "Delete a secret; it can be restored for 30 days.",
         discussion: "Example:\n  conclave secret delete prod/shop/OLD_KEY --recovery-days 7")
 
+    private static let remainingUser =
+        "this is a personal login, and its database user remains, with its password and its open sessions. "
+
     /// The output of a dry run.
     private struct Plan: Encodable {
         let dryRun = true
@@ -37,7 +40,6 @@ struct SecretDelete: AsyncParsableCommand {
 
     func validate() throws {
         guard recoveryDays == nil || !force else { throw ValidationError("give either --recovery-days or --force") }
-        guard force || !confirmation.hasConsentFlag else { throw ValidationError("--accept-data-loss needs --force") }
     }
 
     func run() async throws {
@@ -56,11 +58,11 @@ struct SecretDelete: AsyncParsableCommand {
             }
             let plan = Plan(secret: secret.id, recoveryDays: force ? 0 : Int(days ?? 30))
             if isPersonal, confirmation.isDryRun || !confirmation.isConfirmed {
-                warnOfRemainingUser(advice: "To end them, rotate the secret before you delete it.")
+                FileHandles.warn(Self.remainingUser + "To end them, rotate the secret before you delete it.")
             }
             if confirmation.isDryRun {
                 let note = "Dry run: nothing was changed, and your right to delete was not checked."
-                options.printResult(plan, "\(plan.text)\n\(note)\n")
+                try CommandReport(plan, text: "\(plan.text)\n\(note)\n").print(as: options.format)
             } else if !confirmation.isConfirmed {
                 FileHandles.printToStandardError(plan.text)
             }
@@ -76,13 +78,14 @@ struct SecretDelete: AsyncParsableCommand {
         let outcome = SecretOutcome(answer)
         let recovery =
             ". Until \(outcome.deletionDate ?? ""), 'conclave secret restore \(outcome.name)\(ConnectionFlags().suffix)' brings it back"
-        options.printResult(outcome, "Deleted \(outcome.name)\(force ? " permanently" : recovery).\n")
-        guard isPersonal else { return }
         let remedy =
             force
             ? "end the user's sessions in the database, and drop the user."
             : "run 'conclave secret restore \(outcome.name)\(ConnectionFlags().suffix)' and 'conclave secret rotate \(outcome.name)\(ConnectionFlags().suffix)', and delete it again."
-        warnOfRemainingUser(advice: "Unless you have just rotated the secret, \(remedy)")
+        try CommandReport(
+            outcome, text: "Deleted \(outcome.name)\(force ? " permanently" : recovery).\n",
+            warnings: isPersonal ? [Self.remainingUser + "Unless you have just rotated the secret, \(remedy)"] : []
+        ).print(as: options.format)
     }
 
     /// Returns false if the caller may not find out.
@@ -91,12 +94,6 @@ struct SecretDelete: AsyncParsableCommand {
             try await !client.lacksPermission("conclave:DescribeRotation", on: arn)
         else { return false }
         return (try? await client.callConclave("DescribeRotation", ["SecretId": arn]))?["PersonalLogin"] != nil
-    }
-
-    private func warnOfRemainingUser(advice: String) {
-        FileHandles.printToStandardError(
-            "Warning: this is a personal login, and its database user remains, with its password and its open "
-                + "sessions. \(advice)")
     }
 }
 
@@ -115,14 +112,20 @@ struct SecretRestore: AsyncParsableCommand {
     func run() async throws {
         var secret = try SingleSecretClient(self.secret, options)
         let outcome = SecretOutcome(try await secret.call("RestoreSecret"))
+        let warning =
+            "its rotation is off, as after any deletion. To turn it on: conclave secret rotate \(outcome.name)"
+        let warnings = await Self.isRotationOff(&secret, arn: outcome.arn) ? [warning] : []
         // RestoreSecret gives the same response for a secret that was not deleted.
-        options.printResult(outcome, "\(outcome.name) is available, and not scheduled for deletion.\n")
-        guard (try? await secret.client.lacksPermission("secretsmanager:DescribeSecret", on: outcome.arn)) == false,
-            let metadata = try? await secret.send("DescribeSecret").json.map(SecretMetadata.init),
-            metadata.json["RotationLambdaARN"] != nil, !metadata.isRotationEnabled
-        else { return }
-        FileHandles.printToStandardError(
-            "Warning: its rotation is off, as after any deletion. To turn it on: conclave secret rotate \(outcome.name)"
-        )
+        try CommandReport(
+            outcome, text: "\(outcome.name) is available, and not scheduled for deletion.\n", warnings: warnings
+        ).print(as: options.format)
+    }
+
+    /// Returns false if the caller may not find out.
+    private static func isRotationOff(_ secret: inout SingleSecretClient, arn: String) async -> Bool {
+        guard (try? await secret.client.lacksPermission("secretsmanager:DescribeSecret", on: arn)) == false,
+            let metadata = try? await secret.send("DescribeSecret").json.map(SecretMetadata.init)
+        else { return false }
+        return metadata.json["RotationLambdaARN"] != nil && !metadata.isRotationEnabled
     }
 }

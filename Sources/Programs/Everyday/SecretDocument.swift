@@ -24,6 +24,18 @@ struct SecretDocument {
         text = version.value.bytes
     }
 
+    /// Nil unless the value is a JSON object.
+    init?(value: FetchedSecretValue) {
+        var limits = JSONLimits()
+        (limits.values, limits.numberBytes) = (ValueInput.byteCountMax, ValueInput.byteCountMax)
+        guard value.isText,
+            case .object(let members)? = try? JSONReader.readSecret(
+                value.bytes.withoutByteOrderMark.bytes, limits: limits)
+        else { return nil }
+        self.members = members
+        text = value.bytes
+    }
+
     /// Follows a path as `secret get` does.
     func value(at path: String) -> JSONValue? { JSONValue.object(members).descendant(at: path)?.value }
 
@@ -117,4 +129,8 @@ struct SecretDocument {
         let end = last?.value.upperBound ?? start + 1
         return (end..<end, SecretBytes(joining: pieces))
     }
+}
+
+extension FetchedSecretValue {
+    var isJSONObject: Bool { SecretDocument(value: self) != nil }
 }

@@ -3,9 +3,7 @@ internal import AgentConfig
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
-internal import Glibc
 internal import Import
-internal import JSON
 internal import SecretReader
 
 struct SecretEdit: AsyncParsableCommand {
@@ -16,7 +14,8 @@ struct SecretEdit: AsyncParsableCommand {
             terminal offers to open both values in the editor.
 
             The editor is $EDITOR, else $VISUAL, else vi. Nothing is stored if the text is unchanged or empty, or if \
-            the editor fails. A JSON object must stay one.
+            the editor fails. If the edit looks like a mistake, such as broken JSON, the command offers to edit \
+            it again or to store it anyway; without a terminal, it stores nothing.
 
             Example:
               conclave secret edit prod/shop/db
@@ -24,6 +23,9 @@ struct SecretEdit: AsyncParsableCommand {
 
     @Argument(help: "Name or ARN of the secret.", completion: .secretName)
     var secret: String
+
+    @Flag(help: "Store the text even if it looks like a mistake.")
+    var force = false
 
     @OptionGroup var options: ClientOptions
 
@@ -39,77 +41,90 @@ struct SecretEdit: AsyncParsableCommand {
         while true {
             // Close the connection before editing: the node would close it when idle, and the editor must not inherit it.
             await secret.client.close()
-            let newValue = try Self.editUntilValid(draft, replacing: base.value.bytes)
-            guard newValue != base.value else { return report(nil, after: base) }
+            let newValue = try editUntilAccepted(draft, replacing: base)
+            guard newValue != base.value else { return try report(nil, after: base) }
+            let rotationWarning: String?
+            let version: String
             do {
-                let rotationWarning = try await secret.rotationWarning(
-                    writing: newValue.bytes, replacing: base.value.bytes)
-                report(try await secret.replace(base, with: newValue), after: base)
-                if let rotationWarning { FileHandles.printToStandardError(rotationWarning) }
-                return Self.warn(about: newValue.bytes, replacing: base.value.bytes)
+                rotationWarning = try await secret.rotationWarning(writing: newValue.bytes, replacing: base.value.bytes)
+                version = try await secret.replace(base, with: newValue)
             } catch let conflict as EditConflict {
                 try Self.offerToEditAgain(
                     after: conflict, question: "\(conflict.cause). Edit it again, with both values?")
                 base = conflict.current
                 draft = conflict.text(with: newValue.bytes)
+                continue
             } catch {
                 try Self.offerToEditAgain(
                     after: error, question: AccessDenial.rewording("Error: \(error)\nYour text is kept. Edit it again?")
                 )
                 draft = newValue.bytes
+                continue
             }
+            return try report(version, after: base, warning: rotationWarning)
         }
     }
 
     /// - Parameter newVersion: Nil if nothing was changed.
-    private func report(_ newVersion: String?, after base: FetchedVersion) {
+    private func report(_ newVersion: String?, after base: FetchedVersion, warning: String? = nil) throws {
         var outcome = SecretOutcome(name: base.name, arn: base.arn, versionId: newVersion ?? base.versionID)
         outcome.changed = newVersion != nil
-        options.printResult(
-            outcome, newVersion.map { "Updated \(base.name), version \($0).\n" } ?? "\(base.name) is unchanged.\n")
+        try CommandReport(
+            outcome,
+            text: newVersion.map { "Updated \(base.name), version \($0).\n" } ?? "\(base.name) is unchanged.\n",
+            warnings: warning.map { [$0] } ?? []
+        ).print(as: options.format)
     }
 
-    /// Warns only about what the edit has introduced.
-    private static func warn(about new: SecretBytes, replacing old: SecretBytes) {
-        let oldWarnings = ValueWarning.all(for: old)
-        for warning in ValueWarning.all(for: new) where !oldWarnings.contains(warning) {
-            FileHandles.printToStandardError(warning.message(file: nil))
-        }
-    }
-
-    /// Returns if the user wants to edit again. Without a terminal, throws `failure`.
+    /// Returns if the user wants to edit again.
     private static func offerToEditAgain(after failure: any Error, question: String) throws {
-        guard isatty(STDIN_FILENO) == 1 else { throw failure }
-        guard YesNoQuestion.ask(question, default: true) == true else { throw ExitCode.failure }
+        guard try ask(question, default: true, orThrow: failure) else { throw ExitCode.failure }
     }
 
-    private static func editUntilValid(_ draft: SecretBytes, replacing old: SecretBytes) throws -> FetchedSecretValue {
-        let isJSON = SecretObject(old) != nil
+    /// Throws `failure` if there is no terminal.
+    private static func ask(_ question: String, default answer: Bool, orThrow failure: any Error) throws -> Bool {
+        guard let answer = YesNoQuestion.ask(question, default: answer) else { throw failure }
+        return answer
+    }
+
+    private func editUntilAccepted(_ draft: SecretBytes, replacing base: FetchedVersion) throws -> FetchedSecretValue {
+        let old = base.value
         var text = draft
         while true {
-            text = try Editor.edit(text, suffix: isJSON ? ".json" : ".txt")
-            // Remove the trailing newline that editors add.
-            if text.endsWithLineBreak, !old.endsWithLineBreak {
-                text = text.prefix(
-                    text.count - (text.withUnsafeBytes { $0.suffix(2).elementsEqual("\r\n".utf8) } ? 2 : 1))
-            }
+            text = try Editor.edit(text, suffix: old.isJSONObject ? ".json" : ".txt")
+            // Editors end the last line, also of several.
+            if text.endsWithLineBreak, !old.bytes.endsWithLineBreak { text = text.withoutFinalLineEnd }
+            guard FetchedSecretValue(isText: true, bytes: text) != old else { return old }
+            text = text.asEntered
             guard text.count > 0 else { throw CommandFailure("the file is empty, so nothing was stored") }
-            guard let problem = validationError(in: text, wasJSON: isJSON) else {
-                return FetchedSecretValue(isText: true, bytes: text)
+            let new = FetchedSecretValue(isText: true, bytes: text)
+            if let problem = Self.validationError(in: text) {
+                try Self.offerToEditAgain(
+                    after: CommandFailure("\(problem), so nothing was stored"),
+                    question: "Not stored: \(problem). Edit it again?")
+            } else if try accepts(new, replacing: base) {
+                return new
             }
-            try offerToEditAgain(
-                after: CommandFailure("\(problem), so nothing was stored"),
-                question: "Not stored: \(problem). Edit it again?")
         }
     }
 
-    private static func validationError(in text: SecretBytes, wasJSON: Bool) -> String? {
-        guard text.isUTF8 else { return "the text is not UTF-8" }
-        guard !EditConflict.hasMarkers(text) else { return "the lines that mark the conflict are still there" }
-        guard wasJSON, SecretObject(text) == nil else { return nil }
-        do throws(JSONError) { _ = try JSONReader.readSecret(text.bytes) } catch {
-            return "the value is no longer JSON (\(error))"
+    /// Returns false if the user wants to edit again. Nobody loses an edit to a doubt without being asked.
+    private func accepts(_ new: FetchedSecretValue, replacing base: FetchedVersion) throws -> Bool {
+        var doubts = Doubts()
+        for doubt in ValueDoubt.all(for: new, editedFrom: base.value) { doubts.add(doubt.cause, at: base.name) }
+        do { try doubts.refuse(unlessForced: force) } catch {
+            let question = doubts.lines.joined(separator: "\n") + "\nYour text is kept. Edit it again?"
+            if try Self.ask(question, default: true, orThrow: error) { return false }
+            guard try Self.ask("Store it as it is? If not, it is discarded.", default: false, orThrow: error) else {
+                throw CommandFailure("nothing was stored")
+            }
         }
-        return "the value is no longer a JSON object"
+        return true
+    }
+
+    /// Returns what not even `--force` can store.
+    private static func validationError(in text: SecretBytes) -> String? {
+        guard text.isUTF8 else { return "the text is not UTF-8" }
+        return EditConflict.hasMarkers(text) ? "the lines that mark the conflict are still there" : nil
     }
 }

@@ -56,15 +56,10 @@ struct SecretExpires: AsyncParsableCommand {
                     + "or allow you secretsmanager:TagResource for the key \(Self.tagKey).")
         }
         let outcome = Outcome(secret: self.secret, expires: time ?? Self.never)
-        guard let end else {
-            return options.printResult(
-                outcome, "\(self.secret) never expires, even if its value is a certificate or token with a date.\n")
-        }
-        options.printResult(outcome, "\(self.secret) \(end > now ? "expires" : "expired") at \(outcome.expires).\n")
-        guard end <= now else { return }
-        FileHandles.printToStandardError(
-            "Warning: that date has passed, so 'conclave status' reports the secret as expired. If that is a mistake, "
-                + "run the command again with the right date.")
+        let text =
+            end.map { "\($0 > now ? "expires" : "expired") at \(outcome.expires)" }
+            ?? "never expires, even if its value is a certificate or token with a date"
+        try CommandReport(outcome, text: "\(self.secret) \(text).\n").print(as: options.format)
     }
 
     /// Unlike in other commands, a duration counts forward from now.

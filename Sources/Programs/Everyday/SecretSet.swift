@@ -14,12 +14,15 @@ struct SecretSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "set", abstract: "Create a secret, or store a new value for it or for one member.",
         discussion: """
-            The value is the exact bytes of standard input; on a terminal, a hidden prompt asks for it. It is never an argument, because \
-            other users and the shell's history see those.
+            The value comes from standard input; on a terminal, a hidden prompt asks for it. It is never an argument, because \
+            other users and the shell's history see those. A text loses its byte order mark, and a text of one line also \
+            its line end.
 
             NAME#member adds or changes one member of a JSON secret, and keeps the rest of its text. The member becomes \
-            a string, unless it is a number, boolean, list or object and the new value is one too. A warning names \
-            a changed type, an emptied member, and a new name that resembles an existing one.
+            a string, unless it is a number, boolean, list or object and the new value is one too.
+
+            The command refuses a likely mistake, such as plain text in place of a JSON object, an empty or mistyped \
+            member, or a space around a password.
 
             Example:
               conclave secret set prod/shop/API_KEY --generate
@@ -38,8 +41,11 @@ struct SecretSet: AsyncParsableCommand {
     @Option(help: "How many characters --generate makes. (default: \(defaultLength))")
     var length: String?
 
-    @Flag(help: "Store the value as SecretBinary. (default: only if it is not UTF-8)")
+    @Flag(help: "Keep every byte, and store a whole secret as SecretBinary. (default: only if it is not text)")
     var binary = false
+
+    @Flag(help: "Store the value even if it or the name looks like a mistake.")
+    var force = false
 
     @OptionGroup var options: ClientOptions
 
@@ -54,7 +60,6 @@ struct SecretSet: AsyncParsableCommand {
             )
         }
         guard AssignmentLikeName(secret)?.isValidName != false else { throw AssignmentLikeName.usageError }
-        guard !binary || !secret.contains("#") else { throw ValidationError("a member cannot be --binary") }
         guard file == nil || !generate else { throw ValidationError("give either --file or --generate") }
         guard length == nil || generate else { throw ValidationError("--length needs --generate") }
     }
@@ -71,47 +76,82 @@ struct SecretSet: AsyncParsableCommand {
         let reference = try RawSetting(text: secret, origin: "SECRET").parse(ValueReference.parse)
         let isMember = reference == ValueReference(id: reference.source.id, member: reference.member ?? "")
         var client = try SingleSecretClient(isMember ? reference.source.id : secret, options)
-        // Read a pipe before asking, since the program that writes it may use the terminal too.
-        let suppliedValue = try readOrGenerateValue()
-        try name?.confirmOrWarn(mayAsk: options.format == .text || suppliedValue == nil)
-        // The warning precedes the prompt, so that the user can still cancel.
-        if name == nil, let warning = OutsideProjectWarning.message(for: reference) {
-            FileHandles.printToStandardError(warning)
-        }
-        let bytes = try suppliedValue ?? HiddenPrompt.ask("Value of \(name?.maskedName ?? secret) (hidden): ")
+        let place = name?.maskedName ?? secret
+        var doubts = Doubts()
+        for cause in Self.nameDoubts(about: reference, isAssignment: name != nil) { doubts.add(cause, at: place) }
+        // The audit trail records the name of every request, and nobody should type a value in vain.
+        if name != nil || needsPrompt { try doubts.refuse(unlessForced: force) }
+        let input = try readValue(named: place)
+        let bytes = binary ? input : input.asEntered
         guard bytes.count > 0 || isMember else {
             throw CommandFailure("the value is empty, and a secret needs at least one byte")
         }
-        let rotationWarning = try await client.rotationWarning(writing: bytes, to: reference.member)
-        let (outcome, change): (SecretOutcome, MemberChange?) =
-            if let member = reference.member {
-                try await Self.store(bytes, as: member, in: &client)
-            } else {
-                (
-                    try await Self.store(
-                        FetchedSecretValue(isText: !binary && bytes.isUTF8, bytes: bytes), in: &client), nil
-                )
-            }
-        let subject = name?.maskedName ?? outcome.name + (reference.member.map { "#" + $0.asOneLine } ?? "")
-        guard outcome.changed != false else { return options.printResult(outcome, "\(subject) is unchanged.\n") }
-        let verb = outcome.created == true ? "Created" : outcome.added == true ? "Added" : "Updated"
-        options.printResult(outcome, "\(verb) \(subject), version \(outcome.versionId ?? "").\n")
-        if let warning = change?.warning {
-            let text = "Warning: \(warning). To undo that: conclave secret rollback \(outcome.name)".asOneLine
-            FileHandles.printToStandardError(text)
+        func refuse(adding causes: [String]) throws(CommandFailure) {
+            var all = doubts
+            for cause in causes { all.add(cause, at: place) }
+            try all.refuse(unlessForced: force)
         }
-        if let rotationWarning { FileHandles.printToStandardError(rotationWarning) }
-        if bytes.count == 0 { FileHandles.printToStandardError("The value is empty, and is stored that way.") }
-        if outcome.created == true { SecretImporter.warnIfNamedLikeFolder(name?.maskedName ?? outcome.name) }
-        // Input that was parsed as JSON has lost the white space around it.
-        guard !binary, (change?.value.kind ?? .secret) == .secret else { return }
-        for warning in ValueWarning.all(for: bytes) {
-            FileHandles.printToStandardError(warning.message(file: file == "-" ? nil : file))
+        let rotationWarning = try await client.rotationWarning(writing: bytes, to: reference.member)
+        let outcome: SecretOutcome
+        if let member = reference.member {
+            outcome = try await Self.store(bytes, as: member, in: &client) {
+                try refuse(adding: $0.doubts(checksText: !binary))
+            }
+        } else {
+            let value = FetchedSecretValue(isText: !binary && bytes.isUTF8, bytes: bytes)
+            var valueDoubts = binary ? [] : ValueDoubt.all(for: bytes)
+            if !force, !value.isJSONObject, try await Self.holdsObject(&client) { valueDoubts.append(.replacesObject) }
+            try refuse(adding: valueDoubts.map(\.cause))
+            outcome = try await Self.store(value, in: &client)
+        }
+        let subject = name?.maskedName ?? outcome.name + (reference.member.map { "#" + $0.asOneLine } ?? "")
+        guard outcome.changed != false else {
+            return try CommandReport(outcome, text: "\(subject) is unchanged.\n").print(as: options.format)
+        }
+        let verb = outcome.created == true ? "Created" : outcome.added == true ? "Added" : "Updated"
+        let form = binary || bytes.isUTF8 ? "" : " as binary"
+        try CommandReport(
+            outcome, text: "\(verb) \(subject)\(form), version \(outcome.versionId ?? "").\n",
+            warnings: rotationWarning.map { [$0] } ?? []
+        ).print(as: options.format)
+    }
+
+    private static func nameDoubts(about reference: ValueReference, isAssignment: Bool) -> [String] {
+        guard !isAssignment else { return [AssignmentLikeName.doubt] }
+        guard reference.source.id.hasSuffix("/") else {
+            return ProjectNameCheck.doubt(about: reference).map { [$0] } ?? []
+        }
+        return [
+            "the name ends with a slash, so it would be one secret that looks like a folder; add a name, since folders "
+                + "need not be created"
+        ]
+    }
+
+    /// Whether the current value is a JSON object. False for a caller who may not read it: such a caller cannot set a
+    /// member, so replacing the whole value is all that they can mean.
+    private static func holdsObject(_ secret: inout SingleSecretClient) async throws -> Bool {
+        guard try await !secret.client.lacksPermission("secretsmanager:GetSecretValue", on: secret.id) else {
+            return false
+        }
+        let reference = ValueReference(id: secret.id)
+        let results = try await secret.client.read([reference])
+        do throws(ClientFailure) { return try results.version(of: reference).value.isJSONObject } catch {
+            // The write itself explains an invalid name or a deleted secret.
+            let harmlessCodes = [
+                SingleSecretClient.notFoundCode, SingleSecretClient.accessDeniedCode, "InvalidRequestException",
+                "InvalidParameterException", "ValidationException",
+            ]
+            if harmlessCodes.contains(error.code ?? "") { return false }
+            throw CommandFailure(
+                "nothing was stored, since the current value cannot be read and may be a JSON object; "
+                    + "add --force to replace it anyway (\(error))")
         }
     }
 
-    /// Returns nil if the value must be asked for at the prompt.
-    private func readOrGenerateValue() throws -> SecretBytes? {
+    private var needsPrompt: Bool { !generate && (file ?? "-") == "-" && isatty(STDIN_FILENO) == 1 }
+
+    private func readValue(named name: String) throws -> SecretBytes {
+        if needsPrompt { return try HiddenPrompt.ask("Value of \(name) (hidden): ") }
         if generate {
             let count = try length.map {
                 try RawSetting(text: $0, origin: "--length").parse(SettingParser.number(in: 1...4_096))
@@ -119,15 +159,16 @@ struct SecretSet: AsyncParsableCommand {
             return ValueInput.generate(length: count ?? Self.defaultLength)
         }
         if let file, file != "-" { return try ValueInput.read(file: file) }
-        return isatty(STDIN_FILENO) == 1 ? nil : try ValueInput.read(STDIN_FILENO, named: "standard input")
+        return try ValueInput.read(STDIN_FILENO, named: "standard input")
     }
 
     /// Sets one member, and creates the secret if there is none.
     ///
-    /// - Returns: `change` is nil if this is the secret's first value.
-    private static func store(_ bytes: SecretBytes, as member: String, in secret: inout SingleSecretClient)
-        async throws -> (outcome: SecretOutcome, change: MemberChange?)
-    {
+    /// - Parameter check: Is called before each attempt to write, and throws to prevent it.
+    private static func store(
+        _ bytes: SecretBytes, as member: String, in secret: inout SingleSecretClient,
+        check: (MemberChange) throws -> Void
+    ) async throws -> SecretOutcome {
         guard bytes.isUTF8 else {
             throw CommandFailure("the value is not UTF-8, which a member must be; store it as Base64")
         }
@@ -140,12 +181,15 @@ struct SecretSet: AsyncParsableCommand {
             if error.code == SingleSecretClient.notFoundCode { absence = error }
         }
         let firstValue = JSONValue.object([JSONMember(name: member, value: .secret(bytes))]).asValue
+        let firstChange = MemberChange(setting: member, to: bytes, in: SecretDocument())
         if ErrorPhrase.noValue.occurs(in: absence?.description) {
+            try check(firstChange)
             if var outcome = try await secret.storeFirst(firstValue) {
                 (outcome.created, outcome.changed, outcome.added) = (false, true, true)
-                return (outcome, nil)
+                return outcome
             }
         } else if absence != nil, !name.hasPrefix("arn:") {
+            try check(firstChange)
             let version = UUID().uuidString.lowercased()
             let creation = try await secret.client.call("CreateSecret") { json in
                 json.member("Name", name)
@@ -155,19 +199,20 @@ struct SecretSet: AsyncParsableCommand {
             if creation.code != "ResourceExistsException" {
                 var outcome = SecretOutcome(try await secret.checkResponse(creation))
                 (outcome.created, outcome.changed) = (true, true)
-                return (outcome, nil)
+                return outcome
             }
         }
         let base = if let current { current } else { try await secret.read(reference) }
-        var storedChange: MemberChange?
+        var isAddition = false
         var outcome = try await secret.update(from: base) { version in
             let document = try SecretDocument(version)
             let change = MemberChange(setting: member, to: bytes, in: document)
-            storedChange = change
+            try check(change)
+            isAddition = change.isAddition
             return try document.setting(path: member, to: change.value)
         }
-        if storedChange?.isAddition == true { outcome.added = true }
-        return (outcome, storedChange)
+        if isAddition { outcome.added = true }
+        return outcome
     }
 
     private static func store(_ value: FetchedSecretValue, in secret: inout SingleSecretClient) async throws

@@ -21,7 +21,7 @@ extension SingleSecretClient {
         else { return nil }
         guard !secret.isRotationUnderWay else {
             return
-                "Warning: a rotation was under way. A built-in database function continues with these settings and its "
+                "a rotation was under way. A built-in database function continues with these settings and its "
                 + "own new password. Any other rotation may have ended, or may replace this value; check with 'conclave rotation show'."
         }
         let login = await rotatedLogin(of: secret)
@@ -31,7 +31,7 @@ extension SingleSecretClient {
             }
         guard setsPassword else { return nil }
         return
-            "Warning: this secret rotates, and a write changes no password in its database. If the password that you "
+            "this secret rotates, and a write changes no password in its database. If the password that you "
             + "stored is out of date, applications cannot log in.\(Self.checkNotice(for: login)) "
             + "To undo the write: conclave secret rollback \(secret.name)"
     }

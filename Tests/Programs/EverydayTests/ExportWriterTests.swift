@@ -1,6 +1,7 @@
 import AWSClient
 import CommandLine
 import Crypto
+import JSON
 import SecretReader
 import SeededRandom
 import Testing
@@ -49,14 +50,17 @@ struct ExportWriterTests {
         #expect(refusal(variable("a-b"), variable("a/b"), names: .upper).contains("'a-b' and 'a/b' map to A_B"))
     }
 
-    @Test func refusalSuggestsTheFormatOfAPropertiesFile() {
-        let writer = ExportWriter(format: .env, hasPropertiesExtension: true)
-        let failure = #expect(throws: CommandFailure.self) { try writer.text(of: [variable("db.url")]) }
-        #expect(failure?.description.contains("with --format properties or --names upper") == true)
+    @Test(arguments: [ExportFile.Format.env, .properties])
+    func nullDoesNotBecomeText(format: ExportFile.Format) {
+        var null = variable("A", "null")
+        null.member = .null
+        let failure = #expect(throws: CommandFailure.self) { try ExportWriter(format: format).text(of: [null]) }
+        #expect(failure?.description.contains("with --format json can") == true)
     }
 
     @Test func guardsApplyToTheConvertedName() {
         #expect(refusal(variable("random"), names: .upper).contains("special variable of bash"))
-        #expect(ExportWriter(format: .env, names: .upper).warnings(for: variable("uid")).count == 1)
+        #expect(refusal(variable("uid"), names: .upper).contains("bash cannot set"))
+        #expect(ExportWriter(format: .env, names: .upper).warning(for: variable("ld-preload")) != nil)
     }
 }

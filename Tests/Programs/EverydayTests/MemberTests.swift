@@ -15,8 +15,9 @@ struct MemberTests {
         return FetchedVersion(arn: "arn", name: "name", versionID: "1", value: value)
     }
 
-    private func warning(setting path: String, to input: String = "x", in text: String) throws -> String? {
-        MemberChange(setting: path, to: SecretBytes(utf8: input), in: try SecretDocument(version(text))).warning
+    private func doubt(setting path: String, to input: String = "x", in text: String) throws -> String? {
+        MemberChange(setting: path, to: SecretBytes(utf8: input), in: try SecretDocument(version(text)))
+            .doubts(checksText: true).first
     }
 
     private func copy(_ path: String, of source: String, as newPath: String? = nil, to target: String) throws -> String
@@ -36,19 +37,25 @@ struct MemberTests {
             typos += ["", "x", "x\(path[index])"].map { "\(path[..<index])\($0)\(path[index...].dropFirst())" }
         }
         for typo in typos {
-            #expect(try warning(setting: typo, in: text)?.contains("'\(path)' keeps") == true, "\(typo)")
+            #expect(try doubt(setting: typo, in: text)?.contains("'\(path)' keeps") == true, "\(typo)")
         }
     }
 
-    @Test(arguments: ["DB_PORT", "KEY2", "b", "smtp.a", "smtp.KEY1", "DB_HOST"])
-    func ordinaryNamesGetNoWarning(path: String) throws {
-        #expect(try warning(setting: path, in: #"{"DB_HOST":"","KEY1":"","a":"","smtp":{}}"#) == nil)
+    @Test(arguments: ["DB_PORT", "KEY2", "b", "smtp.a", "smtp.KEY1", "DB_HOST", "APP_KEY", "snsUrl"])
+    func ordinaryNamesRaiseNoDoubt(path: String) throws {
+        #expect(
+            try doubt(setting: path, in: #"{"DB_HOST":"","KEY1":"","a":"","smtp":{},"API_KEY":"","sqsUrl":""}"#) == nil)
     }
 
     @Test(arguments: valuesOfEachType, valuesOfEachType + ["False", "no", ""])
     func everyChangedTypeAndEmptiedValueIsNamed(old: String, input: String) throws {
-        let isOrdinary = old == input || (old == #""s""# && !input.isEmpty)
-        #expect(try (warning(setting: "m", to: input, in: #"{"m":\#(old)}"#) == nil) == isOrdinary)
+        let isOrdinary = old == input || ([#""s""#, "null"].contains(old) && !input.isEmpty)
+        #expect(try (doubt(setting: "m", to: input, in: #"{"m":\#(old)}"#) == nil) == isOrdinary)
+    }
+
+    @Test func anEmptyMemberIsInDoubtUnlessItIsEmptyAlready() throws {
+        #expect(try doubt(setting: "m", to: "", in: "{}")?.contains("is empty") == true)
+        #expect(try doubt(setting: "m", to: "", in: #"{"m":""}"#) == nil)
     }
 
     @Test(arguments: [#"{"a":{"b":{"c":1}}}"#, #"{"a.b":{"c":1}}"#, #"{"a":{"b.c":1}}"#, #"{"a.b.c":1}"#])

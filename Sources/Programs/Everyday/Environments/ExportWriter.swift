@@ -19,8 +19,6 @@ struct ExportWriter {
     var dialect: EnvironmentDialect?
     /// Nil leaves the names as they are.
     var names: VariableName.Style?
-    /// Whether the file's name ends with `.properties`.
-    var hasPropertiesExtension = false
 
     /// - Parameter folder: Stands in messages for a secret that is named like its folder, and so has an empty name.
     func text(of variables: [Variable], folder: String = "") throws(CommandFailure) -> SecretBytes {
@@ -33,26 +31,17 @@ struct ExportWriter {
             }
         }
         guard problems.isEmpty else {
-            let fitsProperties = format == .env && hasPropertiesExtension && variables.allSatisfy(\.value.isText)
-            let preferred = fitsProperties && dialect == nil ? ["--format properties"] : []
-            let options = (preferred + alternatives(for: variables)).joined(separator: " or ")
+            let options = alternatives(for: variables).joined(separator: " or ")
             throw Self.refusal("this .\(format.rawValue) file cannot hold these, but one with \(options) can", problems)
         }
         return format == .json ? ExportFile.jsonObject(entries) : SecretBytes(joining: entries)
     }
 
-    func warnings(for variable: Variable) -> [String] {
+    /// Such a variable can be meant, and the file holds it as it is stored.
+    func warning(for variable: Variable) -> String? {
         let name = name(of: variable)
-        var warnings: [String] = []
-        if format != .json, let member = variable.member, member.kind != .secret {
-            warnings.append("\(name) is not a string, and becomes one; --format json keeps its type")
-        }
-        guard format == .env else { return warnings }
-        if VariableName.isProtected(name) { warnings.append("\(name) can steer a program that loads this file") }
-        if EnvironmentWriter(dialect: dialect).isReserved(name) {
-            warnings.append("bash cannot set \(name), and may stop there; rename it, or give another tool's --dialect")
-        }
-        return warnings
+        return format == .env && VariableName.isProtected(name)
+            ? "\(name) can steer a program that loads this file" : nil
     }
 
     static func refusal(_ cause: String, _ details: [String]) -> CommandFailure {
@@ -73,8 +62,15 @@ struct ExportWriter {
 
     private func entry(for variable: Variable) throws(InvalidValue) -> SecretBytes {
         let (name, value) = (name(of: variable), variable.value)
+        guard format == .json || variable.member?.kind != .null else {
+            throw InvalidValue("is null, and would become the text 'null'")
+        }
         switch format {
-        case .env: return try EnvironmentWriter(dialect: dialect).line(name: name, value: value)
+        case .env:
+            let writer = EnvironmentWriter(dialect: dialect)
+            let line = try writer.line(name: name, value: value)
+            guard !writer.isReserved(name) else { throw InvalidValue("is a variable that bash cannot set") }
+            return line
         case .json:
             let key = JSONValue.string(name).serialized.unwipedString
             return SecretBytes(key + ": ", variable.member?.serialized ?? ExportFile.json(of: value), "")

@@ -49,6 +49,48 @@ struct SecretCopier {
         protections = SkippedProtections(source: from.client, isCluster: true)
     }
 
+    /// Adds what looks like a mistake in a job. Leaves out a job that ``copy(_:)`` refuses anyway.
+    func addDoubts(about job: Job, to doubts: inout Doubts) async throws {
+        // Otherwise no existing value can change.
+        guard job.targetMember != nil || (overwrites && !merges) else { return }
+        do {
+            guard let target = try await readTarget(job.target), Self.reasonNotToWrite(target.metadata) == nil,
+                let document = target.version.flatMap({ SecretDocument(value: $0.value) })
+            else { return }
+            let source = try await readSource(job)
+            for cause in try causes(copying: source, into: document, of: target.metadata, job) {
+                doubts.add(cause, at: job.label)
+            }
+        } catch is InvalidValue {}
+    }
+
+    private func causes(
+        copying source: FetchedVersion, into document: SecretDocument, of target: SecretMetadata, _ job: Job
+    ) throws -> [String] {
+        let sourceMember = try from.reference.member.map { try source.json(at: $0) }
+        guard let path = job.targetMember else {
+            return (sourceMember?.asValue ?? source.value).isJSONObject ? [] : [ValueDoubt.replacesObject.cause]
+        }
+        let place = try place(of: path, in: source)
+        let (new, old) = (sourceMember ?? .secret(source.value.bytes), place.value(in: document))
+        let change = MemberChange(setting: path, to: new, over: old, in: document)
+        guard let old else {
+            // The source's own name is no typo, and a copy within one secret may be the correction of one.
+            guard path != from.reference.member, source.arn != target.arn else { return [] }
+            return change.nameDoubt.map { [$0] } ?? []
+        }
+        guard overwrites, !old.isIdentical(to: new) else { return [] }
+        let nesting =
+            "the member is nested differently than its source, and would keep its place; "
+            + "to move it, use 'conclave secret edit'"
+        return [change.typeDoubt, place.isNestedDifferently(in: document) ? nesting : nil].compactMap { $0 }
+    }
+
+    private func place(of path: String, in source: FetchedVersion) throws -> MemberPlace {
+        try from.reference.member.map { MemberPlace(path, copiedFrom: $0, in: try source.parseObject()) }
+            ?? MemberPlace(path)
+    }
+
     /// - Returns: One entry for the secret, or one for each member if members are copied.
     /// - Throws: ``ClientFailure`` if a cluster does not respond.
     mutating func copy(_ job: Job) async throws -> [ImportReport.Entry] {
@@ -102,9 +144,7 @@ struct SecretCopier {
         if let path = job.targetMember {
             guard value.isText else { throw InvalidValue("a member cannot be binary") }
             let member = JSONMember(name: path, value: sourceMember ?? .secret(value.bytes))
-            let place =
-                try from.reference.member.map { MemberPlace(path, copiedFrom: $0, in: try source.parseObject()) }
-                ?? MemberPlace(path)
+            let place = try place(of: path, in: source)
             if let target, let version = target.version {
                 return try await writeMembers([member], at: place, to: version, of: target.metadata, job)
             }
@@ -118,8 +158,8 @@ struct SecretCopier {
         var changes: String?
         if let version = target.version {
             guard version.value != value else { return [Entry(name: job.label, result: .equal)] }
-            if merges, sourceMember == nil {
-                switch (try? SecretDocument(source), try? SecretDocument(version)) {
+            if merges {
+                switch (SecretDocument(value: value), SecretDocument(value: version.value)) {
                 case (let document?, .some):
                     return try await writeMembers(document.members, to: version, of: target.metadata, job)
                 case (nil, nil): break
@@ -152,8 +192,7 @@ struct SecretCopier {
         _ job: Job
     ) async throws -> [Entry] {
         var entries: [Entry] = []
-        var isNestedDifferently = false
-        let overwrites = overwrites
+        let (overwrites, merges) = (overwrites, merges)
         /// Reports one member, and returns its new value, or nil if it stays as it is.
         func merge(_ new: JSONValue, into old: JSONValue?, path: String) -> JSONValue? {
             let name = job.target + "#" + path
@@ -161,7 +200,7 @@ struct SecretCopier {
             if let old {
                 if overwrites ? old.isIdentical(to: new) : old.isEquivalent(to: new) {
                     entry = Entry(name: name, result: .equal)
-                } else if place == nil, case .object(let new) = new, case .object(let old) = old {
+                } else if merges, case .object(let new) = new, case .object(let old) = old {
                     let changes = mergeAll(new, into: old, prefix: Difference.prefix(below: path))
                     return changes.isEmpty ? nil : .object(old.setting(changes))
                 } else {
@@ -190,7 +229,6 @@ struct SecretCopier {
             }
             entries = []
             if let place, let member = members.first {
-                isNestedDifferently = place.isNestedDifferently(in: document)
                 guard let value = merge(member.value, into: place.value(in: document), path: member.name) else {
                     return version.value.bytes
                 }
@@ -209,10 +247,6 @@ struct SecretCopier {
         } else {
             var secret = SingleSecretClient(id: metadata.arn, client: client)
             _ = try await secret.update(from: current, merged)
-        }
-        if isNestedDifferently {
-            FileHandles.printToStandardError(
-                "Warning: \(job.label.asOneLine) is nested differently than its source, and keeps its place.")
         }
         return entries.isEmpty ? [Entry(name: job.label, result: .equal)] : entries
     }

@@ -13,6 +13,9 @@ struct SecretCopy: AsyncParsableCommand {
             Creates what is missing, with its current value and description. Existing values change only with \
             --overwrite, and those of rotating secrets never. After an interruption, run the same command again.
 
+            Values keep every byte. Nothing is written if a copy looks like a mistake, such as plain text in place of a \
+            JSON object.
+
             The exit status is 0 if TO has all that FROM has, 1 if different values were kept, and 2 after an error or \
             a refusal.
 
@@ -32,6 +35,9 @@ struct SecretCopy: AsyncParsableCommand {
     @Flag(help: "Copy JSON secrets member by member, and keep the members that only TO has.")
     var merge = false
 
+    @Flag(help: "Copy even what looks like a mistake, or comes from a cluster that another has replaced.")
+    var force = false
+
     @Flag(help: "Show what would happen, and write nothing.")
     var dryRun = false
 
@@ -47,8 +53,8 @@ struct SecretCopy: AsyncParsableCommand {
             defer { progress.end() }
             let jobs = from.isFolder ? try await folderJobs(from, to) : [try await singleJob(from, to)]
             var copier = SecretCopier(from: from, to: to, overwrites: overwrite, merges: merge, isDryRun: dryRun)
+            if !force { try await findDoubts(about: jobs, from, to, copier, progress).refuse(unlessForced: false) }
             var report = ImportReport(dryRun: dryRun)
-            defer { if !report.entries.isEmpty { options.common.printResult(report, report.summary) } }
             Interruption.startDeferring()
             for (index, job) in jobs.enumerated() {
                 progress.update(dryRun ? "Comparing" : "Copying", done: index, of: jobs.count)
@@ -57,10 +63,11 @@ struct SecretCopy: AsyncParsableCommand {
                     guard !Interruption.isRequested else { throw CommandFailure("interrupted") }
                     entries = try await copier.copy(job)
                 } catch {
-                    await printDenials(in: report, from, to)
-                    throw CommandFailure(
+                    let failure = CommandFailure(
                         "\(error)\n\(index) of \(jobs.count) secrets are done. "
                             + "Run the command again to go on with \(job.target).")
+                    if !report.entries.isEmpty { try await print(report, from, to) }
+                    throw failure
                 }
                 report.entries += entries
                 // Print at once, so that even a killed command has said what it did.
@@ -68,20 +75,43 @@ struct SecretCopy: AsyncParsableCommand {
                     FileHandles.print(entries.map { report.line(for: $0, skippedPrefix: "without ") }.joined())
                 }
             }
-            await printDenials(in: report, from, to)
+            try await print(report, from, to)
             let results = Set(report.entries.map(\.result))
-            if results.contains(.different), options.isSourceOutdated {
-                FileHandles.printToStandardError(
-                    "Warning: --overwrite takes nothing from a replaced cluster. Copy each different secret to another "
-                        + "name, check it, and then copy that over the original, within TO's cluster.")
-            }
             return results.contains(.refused) ? 2 : results.contains(.different) ? 1 : 0
         }
     }
 
-    private func printDenials(in report: ImportReport, _ from: SecretLocation, _ to: SecretLocation) async {
-        guard options.common.format == .text else { return }
-        FileHandles.print(await report.denialText(source: from.client, target: to.client))
+    private func findDoubts(
+        about jobs: [SecretCopier.Job], _ from: SecretLocation, _ to: SecretLocation, _ copier: SecretCopier,
+        _ progress: ProgressLine
+    ) async throws -> Doubts {
+        var doubts = Doubts()
+        // The project file describes the usual connection, and a name that is kept was not mistyped.
+        if !to.isFolder, to.profile == nil, to.id != from.id, let cause = ProjectNameCheck.doubt(about: to.reference) {
+            doubts.add(cause, at: to.label)
+        }
+        for (index, job) in jobs.enumerated() {
+            progress.update("Checking", done: index, of: jobs.count)
+            try await copier.addDoubts(about: job, to: &doubts)
+        }
+        if options.isSourceOutdated {
+            doubts.add(
+                "another cluster has replaced this one, so its values may be outdated; copy from the cluster that is "
+                    + "in use, unless you are rescuing the last writes", at: from.label)
+        }
+        return doubts
+    }
+
+    private func print(_ report: ImportReport, _ from: SecretLocation, _ to: SecretLocation) async throws {
+        let format = options.common.format
+        let denials = format == .text ? await report.denialText(source: from.client, target: to.client) : ""
+        var warnings = options.warnings
+        if options.isSourceOutdated, report.entries.contains(where: { $0.result == .different }) {
+            warnings.append(
+                "--overwrite takes nothing from a replaced cluster. Copy each different secret to another "
+                    + "name, check it, and then copy that over the original, within TO's cluster.")
+        }
+        try CommandReport(report, text: denials + report.summary, warnings: warnings).print(as: format)
     }
 
     private func singleJob(_ from: SecretLocation, _ to: SecretLocation) async throws -> SecretCopier.Job {

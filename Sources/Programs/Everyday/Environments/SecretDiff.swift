@@ -45,12 +45,15 @@ struct SecretDiff: AsyncParsableCommand {
     func run() async throws {
         try await withDiffExitStatus {
             let (from, to) = try options.locations(from: self.from, to: self.to)
+            var warnings: [String] = []
             let rows =
                 from.isFolder || to.isFolder
-                ? try await compareFolders(from, to) : try await compareSecrets(from, to)
+                ? try await compareFolders(from, to, warnings: &warnings) : try await compareSecrets(from, to)
             let denials = options.common.format == .text ? await denialSummaries(rows, from, to) : []
-            try CommandReport(["entries": rows], text: text(rows, from, to, denials: denials))
-                .holdingCredential(if: showValues).print(as: options.common.format)
+            try CommandReport(
+                ["entries": rows], text: text(rows, from, to, denials: denials), warnings: options.warnings + warnings
+            )
+            .holdingCredential(if: showValues).print(as: options.common.format)
             return rows.contains { $0.result == .unreadable } ? 2 : rows.allSatisfy { $0.result == .equal } ? 0 : 1
         }
     }
@@ -69,7 +72,9 @@ struct SecretDiff: AsyncParsableCommand {
     }
 
     /// One side may be a JSON secret, whose members then stand for the secrets of a folder.
-    private func compareFolders(_ from: SecretLocation, _ to: SecretLocation) async throws -> [Row] {
+    private func compareFolders(_ from: SecretLocation, _ to: SecretLocation, warnings: inout [String]) async throws
+        -> [Row]
+    {
         let progress = ProgressLine("Listing")
         defer { progress.end() }
         let (fromSide, toSide) = (try await DiffSide(from), try await DiffSide(to))
@@ -77,7 +82,7 @@ struct SecretDiff: AsyncParsableCommand {
         guard !names.isEmpty else { throw await (from.isFolder ? from : to).emptyFolderError() }
         let folders = [(from, fromSide), (to, toSide)].filter { $0.0.isFolder }
         for (folder, side) in folders where side.names.isEmpty {
-            FileHandles.printToStandardError("Warning: \(folder.label) holds no secret that you can see.")
+            warnings.append("\(folder.label) holds no secret that you can see.")
         }
         // A secret that is named like its folder has an empty name within it.
         let folderSecretName = folders.first { $0.1.names.contains("") }?.0.id ?? ""

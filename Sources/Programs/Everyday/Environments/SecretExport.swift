@@ -56,6 +56,13 @@ struct SecretExport: AsyncParsableCommand {
 
     func validate() throws {
         guard dialect == nil || resolvedFormat == .env else { throw ValidationError("--dialect needs --format env") }
+        guard format == nil, dialect == nil, let name = Self.foreignExtensions.first(where: hasExtension) else {
+            return
+        }
+        let remedy =
+            name == "properties" ? "for Java, give --format properties" : "use 'conclave render' for that format"
+        throw ValidationError(
+            "the file would have .env syntax, although it ends with .\(name); \(remedy), or give --format env")
     }
 
     func run() async throws {
@@ -70,21 +77,13 @@ struct SecretExport: AsyncParsableCommand {
         let variables = location.isFolder ? try await readFolder(location) : try await readMembers(location)
         guard !variables.isEmpty else { throw CommandFailure("\(location.label) has nothing to export") }
         let writer = ExportWriter(
-            format: resolvedFormat, dialect: dialect, names: names, hasPropertiesExtension: hasExtension("properties"))
+            format: resolvedFormat, dialect: dialect, names: names)
         let text = try writer.text(of: variables, folder: location.isFolder ? location.id : "")
-        variables.flatMap(writer.warnings).forEach(Self.warn)
-        if let warning = ExportFile.importWarning(for: text, format: writer.format, dialect: dialect) {
-            Self.warn(warning)
-        }
-        if format == nil, dialect == nil, let name = Self.foreignExtensions.first(where: hasExtension) {
-            let advice =
-                name == "properties" ? "for Java, give --format properties" : "give --format, or use 'conclave render'"
-            Self.warn("the file has .env syntax, although it ends with .\(name); \(advice)")
-        }
+        variables.compactMap(writer.warning).forEach(Self.warn)
         guard let file else { return try FileHandles.printCredential(text, exactly: true) }
         try file.write(text)
         FileHandles.printToStandardError(
-            "Wrote \(variables.count) \(variables.count == 1 ? "value" : "values") to \(output?.asOneLine ?? "").")
+            "Wrote \(variables.count.counted("value")) to \(output?.asOneLine ?? "").")
     }
 
     private func readMembers(_ location: SecretLocation) async throws -> [Variable] {
@@ -119,5 +118,5 @@ struct SecretExport: AsyncParsableCommand {
         throw CommandFailure((denials + [outcome.description]).joined(separator: "\n"))
     }
 
-    private static func warn(_ message: String) { FileHandles.printToStandardError("Warning: \(message.asOneLine).") }
+    private static func warn(_ message: String) { FileHandles.warn(message.asOneLine + ".") }
 }

@@ -46,14 +46,19 @@ struct SecretLocation {
     func list() async throws -> [String: SecretMetadata] {
         do throws(ClientFailure) {
             let found = try await client.search(SecretSearch(prefix: id))
-            if !found.secrets.isEmpty,
-                let warning = await client.requestOffer(for: SecretSearch(prefix: id), beyond: found).omissionWarning
-            {
-                FileHandles.printToStandardError("Warning: \(warning)")
-            }
-            let secrets = try await found.secrets + client.undescribableSecrets(in: id, besides: found.names)
+            let requestable = found.secrets.isEmpty ? [] : await requestableSecrets(beyond: found)
+            let secrets =
+                try await requestable + found.secrets + client.undescribableSecrets(in: id, besides: found.names)
             return Dictionary(secrets.map(SecretMetadata.init).map { (String($0.name.dropFirst(id.count)), $0) }) { $1 }
         } catch { throw error.withContext("cannot list \(label)") }
+    }
+
+    /// Returns the secrets that the caller can only request, so that they count as unreadable and are not left out.
+    private func requestableSecrets(beyond found: SecretSearch.Results) async -> [JSONValue] {
+        let offer = await client.requestOffer(for: SecretSearch(prefix: id), beyond: found, pagesMax: .max)
+        // A grant that hides its names does not say whether anything is left out.
+        if offer.names.isEmpty, let warning = offer.omissionWarning { FileHandles.warn(warning) }
+        return offer.names.map { .object([JSONMember(name: "Name", value: .string($0))]) }
     }
 
     func emptyFolderError() async -> CommandFailure {
@@ -105,6 +110,13 @@ struct TwoClusterOptions: ParsableArguments {
 
     @OptionGroup var common: ClientOptions
 
+    func validate() throws {
+        guard fromProfile == nil || toProfile == nil || ConnectionFlags().words.isEmpty else {
+            throw ValidationError(
+                "--from-profile and --to-profile select both clusters; leave out the other connection options")
+        }
+    }
+
     /// - Parameter overwrites: Whether values of TO may be replaced, which outdated ones must never do.
     func locations(from: String, to: String, overwrites: Bool = false) throws -> (
         from: SecretLocation, to: SecretLocation
@@ -112,23 +124,25 @@ struct TwoClusterOptions: ParsableArguments {
         var source = try client(profile: fromProfile)
         let target = fromProfile == toProfile ? source : try client(profile: toProfile)
         // Copying to another cluster is the way to rescue the last writes of a superseded one.
-        if fromProfile != toProfile, !overwrites { source.onOutdatedRead = Self.warnOfOutdatedSource }
+        if fromProfile != toProfile, !overwrites {
+            source.onOutdatedRead = { Self.hasReadOutdatedSource.store(true, ordering: .relaxed) }
+        }
         return (
             try SecretLocation(from, origin: "FROM", client: source, profile: fromProfile),
             try SecretLocation(to, origin: "TO", client: target, profile: toProfile)
         )
     }
 
-    private static let hasWarnedOfOutdatedSource = Atomic(false)
+    private static let hasReadOutdatedSource = Atomic(false)
 
     /// Whether a read has shown that another cluster has replaced FROM's.
-    var isSourceOutdated: Bool { Self.hasWarnedOfOutdatedSource.load(ordering: .relaxed) }
+    var isSourceOutdated: Bool { Self.hasReadOutdatedSource.load(ordering: .relaxed) }
 
-    @Sendable private static func warnOfOutdatedSource() {
-        guard !hasWarnedOfOutdatedSource.exchange(true, ordering: .relaxed) else { return }
-        FileHandles.printToStandardError(
-            "Warning: another cluster has replaced FROM's, so its values may be outdated. Check them before you use them."
-        )
+    /// What the report must say about the clusters.
+    var warnings: [String] {
+        isSourceOutdated
+            ? ["another cluster has replaced FROM's, so its values may be outdated. Check them before you use them."]
+            : []
     }
 
     private func client(profile: String?) throws -> APIClient {
@@ -136,7 +150,7 @@ struct TwoClusterOptions: ParsableArguments {
         let source = ClientSettingsSource(flags: ["profile": profile], variable: EnvironmentVariables.text)
         // With a mistyped profile, AWS's variables would silently select the other side's cluster.
         if let failure = source.profileFailure { throw failure }
-        for warning in source.warnings { FileHandles.printToStandardError("Warning: \(warning).") }
+        for warning in source.warnings { FileHandles.warn(warning + ".") }
         return try APIClient(source, retryPolicy: .bulk)
     }
 }

@@ -52,6 +52,9 @@ struct SecretWatchCommand: AsyncParsableCommand {
         guard exec?.trimmed != "" else {
             throw ValidationError("--exec is empty; give a command, or leave the option out")
         }
+        guard exec == nil || format == .json else {
+            throw ValidationError("the command of --exec always gets JSON; leave out --format text")
+        }
         if let name = names.first(where: { $0.contains("#") }) {
             throw ValidationError(
                 "'\(name.asOneLine)' names a member, but only a whole secret can be watched; leave out the part from '#' on"

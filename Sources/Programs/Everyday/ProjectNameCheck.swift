@@ -3,19 +3,19 @@ internal import CommandLine
 internal import Encodings
 internal import SecretReader
 
-/// Warns that `secret set NAME` writes a top-level secret, where other tools would write the project's.
-enum OutsideProjectWarning {
-    /// Returns nil outside a project, for a name with a folder, and for a secret that the project reads.
-    static func message(for reference: ValueReference) -> String? {
+/// Finds a name without a folder, which other tools would take for a secret of the project.
+enum ProjectNameCheck {
+    /// Returns a cause for ``Doubts``. Nil outside a project, for a name with a folder, and for a secret that the
+    /// project reads.
+    static func doubt(about reference: ValueReference) -> String? {
         let name = reference.source.id
         // The command does not depend on the project file, so one that is broken or has the wrong owner must not stop it.
         guard !name.contains("/"), name.hasOnlySecretNameCharacters, let file = try? ProjectFile.find(),
             !file.environments.contains(where: { reads(name, in: $0) })
         else { return nil }
         let environments = file.environments.filter { $0.name == file.defaultName ?? $0.name }
-        let remedies = environments.prefix(3).map { "For \($0.name), \(remedy(for: reference, in: $0))" }
-        return (["Warning: \(name) has no folder, so \(file.path) does not read it."] + remedies)
-            .map(\.asOneLine).joined(separator: "\n")
+        let remedies = environments.prefix(3).map { "for \($0.name), \(remedy(for: reference, in: $0))" }
+        return (["the name has no folder, so \(file.path) does not read it"] + remedies).joined(separator: "; ")
     }
 
     private static func reads(_ name: String, in environment: ProjectFile.Environment) -> Bool {
@@ -33,7 +33,7 @@ enum OutsideProjectWarning {
         if let variable = environment.variables.first(where: { $0.name == name && !$0.isEmpty }) {
             let sources = Set(variable.template.references.map(\.source.id)).sorted().joined(separator: ", ")
             return "\(variable.location) sets \(name)"
-                + (sources.isEmpty ? "; change it there." : " from \(sources); change that instead.")
+                + (sources.isEmpty ? ", so change it there" : " from \(sources), so change that instead")
         }
         let sources = environment.sources.filter { !NameSelection($0.setting.text).isForParameters }
         let target: String
@@ -43,8 +43,8 @@ enum OutsideProjectWarning {
             let path = [secret.member, name, reference.member].compactMap { $0 }
             target = secret.source.id + "#" + path.joined(separator: ".")
         } else {
-            return "name it under 'env' in that file."
+            return "name it under 'env' in that file"
         }
-        return "run: conclave secret set \(target.asShellWord)"
+        return "write \(target.asShellWord)"
     }
 }
