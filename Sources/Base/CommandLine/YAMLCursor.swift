@@ -37,7 +37,12 @@ struct YAMLCursor {
         let rest = input[offset...].drop { " \t".utf8.contains($0) }
         switch rest.first {
         case UInt8(ascii: "#"):
-            return .comment(isSpaced: rest.dropFirst().first.map { " \t\r\n".utf8.contains($0) } ?? true)
+            let word = rest.dropFirst().prefix { (0x21...0x7E).contains($0) }
+            let next = input[word.endIndex...].first { !" \t".utf8.contains($0) }
+            guard !word.isEmpty, next.map({ "\r\n".utf8.contains($0) }) ?? true else { return nil }
+            return .commentOfOneWord(
+                mixesLettersAndDigits: word.contains { (0x30...0x39).contains($0) }
+                    && word.contains { (0x61...0x7A).contains($0 | 0x20) })
         case UInt8(ascii: ","), UInt8(ascii: "}"): return .endOfFlowEntry
         default: return nil
         }

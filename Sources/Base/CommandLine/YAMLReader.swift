@@ -56,24 +56,19 @@ package struct YAMLReader {
         cursor = YAMLCursor(input)
     }
 
-    /// - Parameters:
-    ///   - path: Names the file in errors and warnings.
-    ///   - refusesHiddenText: Whether a comment that ends within a line is an error instead of a warning. Set it for
-    ///     a file that people approve by reading it.
+    /// Refuses a text that YAML reads otherwise than a person does, because of an invisible character.
+    ///
+    /// - Parameter path: Names the file in errors.
     /// - Returns: The only document of `text`, or nil if it has none.
-    package static func read(
-        _ text: String, path: String, refusesHiddenText: Bool = false,
-        warn: (String) -> Void = { FileHandles.printToStandardError($0) }
-    ) throws(CommandFailure) -> YAMLValue? {
+    package static func read(_ text: String, path: String) throws(CommandFailure) -> YAMLValue? {
         guard !text.isEmpty else { return nil }
         var hiddenText: YAMLCommentTracker.HiddenText?
+        var misplacedSpaceLine: Int?
         let root: YAMLValue?
         do throws(ParseError) {
             root = try withReader(of: SecretBytes(utf8: text), holdsSecrets: false) { reader throws(ParseError) in
                 let root = try reader.readSingleDocument()
-                if let line = reader.firstMisplacedSpaceLine {
-                    warn("Warning: line \(line) of '\(path)' has \(noBreakSpaceAdvice).")
-                }
+                misplacedSpaceLine = reader.firstMisplacedSpaceLine
                 reader.cursor.advance(toLine: .max, column: 0)
                 hiddenText = reader.cursor.comments.firstHiddenText
                 return root
@@ -82,10 +77,9 @@ package struct YAMLReader {
             throw CommandFailure(
                 "'\(path)' is not valid YAML: line \(error.line): \(error.text)\(advice(for: error, in: text))")
         }
-        if let hiddenText {
-            let message = "line \(hiddenText.line) of '\(path)' \(hiddenText.description)"
-            guard !refusesHiddenText else { throw CommandFailure(message) }
-            warn("Warning: \(message).")
+        if let hiddenText { throw CommandFailure("line \(hiddenText.line) of '\(path)' \(hiddenText.description)") }
+        if let line = misplacedSpaceLine {
+            throw CommandFailure("line \(line) of '\(path)' has \(noBreakSpaceAdvice), or put the text in quotes")
         }
         return root
     }

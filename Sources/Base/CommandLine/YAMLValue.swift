@@ -24,8 +24,8 @@ package enum YAMLValue: Sendable {
 
     /// What follows a plain scalar in its line.
     package enum Trailer: Sendable, Equatable {
-        /// `isSpaced`: whether white space follows the `#`.
-        case comment(isSpaced: Bool)
+        /// A `#` and one word of ASCII, which may be meant as a value.
+        case commentOfOneWord(mixesLettersAndDigits: Bool)
         /// `,` or `}`.
         case endOfFlowEntry
     }

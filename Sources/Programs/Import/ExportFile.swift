@@ -32,42 +32,4 @@ package enum ExportFile {
         defer { JSONWriter.wipe(buffer) }
         return SecretBytes(copying: buffer.readableBytesSpan)
     }
-
-    /// Says what the import needs in order to accept this file, if its checks would stop it.
-    package static func importWarning(for text: SecretBytes, format: Format, dialect: EnvironmentDialect?) -> String? {
-        guard text.count <= ImportFile.byteCountMax else {
-            return "'conclave import' takes at most \(ImportFile.byteCountMax) bytes; export smaller folders for it"
-        }
-        func read(allowsEncrypted: Bool) -> [ImportItem]? {
-            switch format {
-            case .json: (try? JSONSecrets.read(text, allowsEncrypted: allowsEncrypted)) ?? []
-            case .properties: try? PropertiesReader.read(text, allowsEncrypted: allowsEncrypted)
-            case .env:
-                EnvironmentReader.read(text, dialect: dialect).map {
-                    ImportItem($0, prefix: "", allowsEncrypted: allowsEncrypted)
-                }
-            }
-        }
-        func isAccepted(_ item: ImportItem) -> Bool { (try? item.secret.get()) != nil }
-        guard let items = read(allowsEncrypted: false),
-            format == .json || read(allowsEncrypted: true)?.allSatisfy(isAccepted) == true
-        else { return "'conclave import' would refuse some of these lines; for it, give --format json" }
-        let fileGuard = FileGuard(
-            path: "export." + format.rawValue, format: format == .json ? .json : format == .env ? .env : .properties)
-        let looksEncrypted =
-            !items.allSatisfy(isAccepted)
-            || text.withUnsafeBytes { EncryptedText.encryptionError(forFile: $0, format: fileGuard.format) } != nil
-        var flags = looksEncrypted ? ["--allow-encrypted"] : []
-        do throws(InvalidValue) {
-            try fileGuard.checkFormat(of: text)
-            try fileGuard.checkReferences(in: items)
-            if format == .json, let members = try? JSONSecrets.readObject(text) {
-                _ = try PlaceholderFilter(policy: .refuse, fileGuard: fileGuard, warnings: ImportWarnings()).filter(
-                    members)
-            }
-        } catch { flags.append("--force") }
-        guard !flags.isEmpty else { return nil }
-        return "the file looks like ciphertext, references or another tool's export, so 'conclave import' needs "
-            + flags.joined(separator: " and ")
-    }
 }

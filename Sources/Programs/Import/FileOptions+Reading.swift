@@ -3,10 +3,10 @@ internal import CommandLine
 internal import Crypto
 
 extension ImportCommands.FileOptions {
-    /// Reads the file of a subcommand, and prints its warnings. Every format passes ``FileGuard`` here, unless the user
-    /// gave `--force`.
-    func read<Content>(as format: ImportFile.Format, _ parse: (FileReader, SecretBytes) throws(InvalidValue) -> Content)
-        throws(CommandFailure) -> Content
+    /// Reads the file of a subcommand, and prints what it skips. Every format passes ``FileGuard`` here, unless the
+    /// user gave `--force`.
+    func read(as format: ImportFile.Format, _ parse: (FileReader, SecretBytes) throws(InvalidValue) -> [ImportItem])
+        throws(CommandFailure) -> FileContent
     {
         let text = try ImportFile.read(path, format: format, allowsEncrypted: allowEncrypted)
         let fileGuard = FileGuard(
@@ -15,10 +15,9 @@ extension ImportCommands.FileOptions {
         let reader = FileReader(fileGuard: fileGuard, isForced: force, skipsPlaceholders: skipPlaceholders)
         do throws(InvalidValue) {
             if !force { try fileGuard.checkFormat(of: text) }
-            let content = try parse(reader, text)
-            for line in reader.warnings.lines { FileHandles.printToStandardError(line) }
-            ImportCommands.warnOfMissingSlash(in: prefix)
-            return content
+            let items = try parse(reader, text)
+            for part in reader.skipped { FileHandles.printToStandardError("Skipped \(part.asOneLine).") }
+            return FileContent(items, doubts: reader.doubts, fileGuard: fileGuard)
         } catch { throw ImportFile.refusal(error.reason, path) }
     }
 }

@@ -4,23 +4,35 @@ internal import Crypto
 internal import JSON
 
 /// Turns the text of a file into the items to import, and applies the options that all formats share.
-struct FileReader {
+final class FileReader {
     /// Also holds the prefix, and the name of the single secret.
     let fileGuard: FileGuard
-    var isForced = false
-    var skipsPlaceholders = false
-    let warnings = ImportWarnings()
+    let isForced: Bool
+    let skipsPlaceholders: Bool
+    var doubts = Doubts()
+    /// The first names that `--skip-placeholders` has left out, and the number of all.
+    var skippedPlaceholders: (names: [String], count: Int) = ([], 0)
+    private var skippedObjects: [String] = []
+
+    init(fileGuard: FileGuard, isForced: Bool = false, skipsPlaceholders: Bool = false) {
+        self.fileGuard = fileGuard
+        self.isForced = isForced
+        self.skipsPlaceholders = skipsPlaceholders
+    }
+
+    /// Describes the parts of the file that are left out on purpose.
+    var skipped: [String] {
+        let (names, count) = skippedPlaceholders
+        return skippedObjects + (count == 0 ? [] : ["\(names.listed(of: count)) because of a placeholder"])
+    }
+
+    private var prefix: String { fileGuard.prefix ?? "" }
 
     /// The full name of the one JSON secret, if the user gave `--secret`.
-    var secretName: String? { fileGuard.secret.map { fileGuard.prefix + $0 } }
+    private var secretName: String? { fileGuard.secret.map { prefix + $0 } }
 
     /// What precedes a key of the file in the name of its item.
-    private var keyPrefix: String { secretName.map { $0 + "#" } ?? fileGuard.prefix }
-
-    private var placeholders: PlaceholderFilter {
-        PlaceholderFilter(
-            policy: skipsPlaceholders ? .skip : isForced ? .store : .refuse, fileGuard: fileGuard, warnings: warnings)
-    }
+    private var keyPrefix: String { secretName.map { $0 + "#" } ?? prefix }
 
     /// - Parameter skipsEmpty: Whether to return empty variables only as `emptyNames`, unless the file has no others.
     func environment(_ text: SecretBytes, dialect: EnvironmentDialect?, skipsEmpty: Bool = false) throws(InvalidValue)
@@ -29,21 +41,13 @@ struct FileReader {
         var entries: [EnvironmentReader.Entry] = []
         for entry in EnvironmentReader.read(text, dialect: dialect, allowsEncrypted: fileGuard.allowsEncrypted) {
             if case .success(let value) = entry.value, let name = entry.name {
-                guard try placeholders.keeps(value, named: keyPrefix + name) else { continue }
-                if let line = entry.reassignmentLine {
-                    warnings.add(
-                        "repeated with different values; the last one is stored",
-                        at: "\(name) (lines \(entry.line) and \(line))")
-                }
+                guard try keeps(value, named: keyPrefix + name) else { continue }
+                if let doubt = entry.doubt { doubts.add(doubt, at: "\(name) (line \(entry.line))") }
             }
             entries.append(entry)
         }
         // A dialect says which tool reads the file, so that it cannot be meant for Java.
-        if !isForced, dialect == nil {
-            for warning in try fileGuard.checkIsNotProperties(text, entries: entries) {
-                FileHandles.printToStandardError("Warning: " + warning)
-            }
-        }
+        if !isForced, dialect == nil { try fileGuard.checkIsNotProperties(text, entries: entries) }
         var emptyNames: [String] = []
         if skipsEmpty, !entries.allSatisfy(\.hasEmptyValue) {
             emptyNames = entries.filter(\.hasEmptyValue).compactMap(\.name)
@@ -57,38 +61,35 @@ struct FileReader {
         try items(of: try JSONSecrets.readObject(text), decodesBinary: true)
     }
 
-    func yaml(_ text: SecretBytes, keepsTypes: Bool) throws(InvalidValue) -> [ImportItem] {
-        let documents = SecretDocuments(
-            jsonDepth: secretName == nil ? 2 : 1, keepsTypes: keepsTypes, warnings: warnings)
-        return try items(of: try documents.readMapping(text), decodesBinary: false)
+    func yaml(_ text: SecretBytes) throws(InvalidValue) -> [ImportItem] {
+        let members = try SecretDocuments(jsonDepth: secretName == nil ? 2 : 1).readMapping(text, doubts: &doubts)
+        return try items(of: members, decodesBinary: false)
     }
 
     func properties(_ text: SecretBytes) throws(InvalidValue) -> [ImportItem] {
         let items = try PropertiesReader.read(
             text, prefix: keyPrefix, allowsEncrypted: fileGuard.allowsEncrypted, keysAreMembers: secretName != nil,
-            warnings: warnings)
-        return explainingEmptyValues(combined(try placeholders.filter(items), noun: "properties"))
+            doubts: &doubts)
+        return explainingEmptyValues(combined(try filteringPlaceholders(items), noun: "properties"))
     }
 
-    /// - Returns: The items, and a description of each object that was left out.
-    func kubernetes(_ text: SecretBytes, includesNamespace: Bool) throws(InvalidValue)
-        -> (items: [ImportItem], skipped: [String])
-    {
+    func kubernetes(_ text: SecretBytes, includesNamespace: Bool) throws(InvalidValue) -> [ImportItem] {
         let (items, skipped) = try KubernetesSecrets(
             prefix: keyPrefix, includesNamespace: includesNamespace, keysAreMembers: secretName != nil,
-            allowsEncrypted: fileGuard.allowsEncrypted, isForced: isForced, warnings: warnings
-        ).read(text)
-        return (explainingEmptyValues(combined(try placeholders.filter(items), noun: "keys")), skipped)
+            allowsEncrypted: fileGuard.allowsEncrypted, isForced: isForced
+        ).read(text, doubts: &doubts)
+        skippedObjects = skipped
+        return explainingEmptyValues(combined(try filteringPlaceholders(items), noun: "keys"))
     }
 
     private func items(of members: [JSONMember], decodesBinary: Bool) throws(InvalidValue) -> [ImportItem] {
-        let kept = try placeholders.filter(members)
+        let kept = try filteringPlaceholders(members)
         guard members.isEmpty || !kept.isEmpty else { return [] }
         let items = JSONSecrets.items(
-            fileGuard.secret.map { [JSONMember(name: $0, value: .object(kept))] } ?? kept, prefix: fileGuard.prefix,
+            fileGuard.secret.map { [JSONMember(name: $0, value: .object(kept))] } ?? kept, prefix: prefix,
             allowsEncrypted: fileGuard.allowsEncrypted, decodesBinary: decodesBinary && secretName == nil)
         // The filter sees only values. This also finds a placeholder in a nested key.
-        if placeholders.policy == .refuse { try fileGuard.checkReferences(in: items) }
+        if !isForced, !skipsPlaceholders { try fileGuard.checkReferences(in: items) }
         return secretName == nil ? explainingEmptyValues(items) : items.map(\.asWholeFile)
     }
 
@@ -121,7 +122,7 @@ struct FileReader {
     private func explainingEmptyValues(_ items: [ImportItem]) -> [ImportItem] {
         let error = InvalidValue(
             "is empty, and the value of a secret has at least one character; --secret NAME keeps empty values")
-        return items.map { $0.fileValue?.bytes.count == 0 ? ImportItem(name: $0.name, .failure(error)) : $0 }
+        return items.map { $0.fileValue?.bytes.count == 0 ? ImportItem(withoutValue: $0.name, error) : $0 }
     }
 }
 

@@ -13,6 +13,8 @@ package struct ImportCommands: AsyncParsableCommand {
         discussion: """
             Preview the import with --dry-run. A secret that the cluster has already is left alone, and named if its value differs. So the \
             same command can run again, and resumes where it was interrupted. The exit status is 0 when the cluster has all that the source has.
+
+            Nothing of a file is stored while one of its lines is refused or in doubt, unless you give --force.
             """,
         subcommands: [
             FromAWS.self, FromVault.self, FromKubernetes.self, FromEnvironment.self, FromJSON.self, FromYAML.self,
@@ -20,112 +22,6 @@ package struct ImportCommands: AsyncParsableCommand {
         ])
 
     package init() {}
-
-    /// Warns of a prefix that looks like a folder without its slash.
-    static func warnOfMissingSlash(in prefix: String) {
-        guard let last = prefix.last, last.isLetter || last.isNumber else { return }
-        FileHandles.printToStandardError(
-            "Warning: the prefix is joined to each name as it is, like \(prefix.asOneLine)NAME. "
-                + "For a folder, give --prefix \(prefix.asOneLine)/.")
-    }
-
-    /// The options for the destination cluster and for how to write to it.
-    struct TargetOptions: ParsableArguments {
-        @Flag(help: "Show what would happen, and write nothing.")
-        var dryRun = false
-
-        @Flag(help: "Write a new version where the cluster has another value.")
-        var overwrite = false
-
-        @Option(help: "Output: text or json.")
-        var format = OutputFormat.text
-
-        @OptionGroup(title: "The cluster, and who writes to it") var identity: IdentityOptions
-
-        func importAll(_ items: [ImportItem], of file: FileOptions, runAdvice: RunAdvice? = nil) async throws {
-            try await importAll(FileImportSource(items), expectsFolder: file.secret == nil, runAdvice: runAdvice)
-        }
-
-        func importAll(_ source: some ImportSource, expectsFolder: Bool = false, runAdvice: RunAdvice? = nil)
-            async throws
-        {
-            let client = try makeClusterClient()
-            var importer = SecretImporter(into: client, isDryRun: dryRun, overwrites: overwrite)
-            var source = source
-            source.setDestination(for: importer.cluster)
-            try await runAndReport(
-                to: client, isParameterImport: false, expectsFolder: expectsFolder, runAdvice: runAdvice
-            ) {
-                guard let item = try await source.next() else { return nil }
-                var entry = try await importer.importItem(item)
-                if entry.result != .refused, !item.skipped.isEmpty { entry.skipped = item.skipped }
-                return entry
-            }
-        }
-
-        func importAll(parameters source: ParameterSource) async throws {
-            let client = try makeClusterClient()
-            var importer = ParameterImporter(
-                cluster: client, isDryRun: dryRun, overwrites: overwrite)
-            var source = source
-            try await runAndReport(to: client, isParameterImport: true) {
-                guard let item = try await source.next() else { return nil }
-                var entry = try await importer.importItem(item.parameter, named: item.name)
-                if entry.result != .refused { entry.skipped = item.skippedKey.map { [$0] } }
-                return entry
-            }
-        }
-
-        private func makeClusterClient() throws -> APIClient {
-            try APIClient(try identity.settingsSource(), retryPolicy: .bulk)
-        }
-
-        /// - Parameter importNext: Imports one item; returns nil when none is left.
-        private func runAndReport(
-            to client: APIClient, isParameterImport: Bool, expectsFolder: Bool = false, runAdvice: RunAdvice? = nil,
-            _ importNext: () async throws -> ImportReport.Entry?
-        )
-            async throws
-        {
-            var report = ImportReport(dryRun: dryRun, isOfParameters: isParameterImport)
-            report.expectsFolder = expectsFolder
-            do {
-                let progressLabel = dryRun ? "Comparing" : "Importing"
-                let progress = ProgressLine(progressLabel)
-                defer { progress.end() }
-                while let entry = try await importNext() {
-                    report.entries.append(entry)
-                    progress.update("\(progressLabel): \(report.entries.count) done")
-                }
-            } catch {
-                if !report.entries.isEmpty { await show(report, of: client) }
-                throw error
-            }
-            let hasRefusals = report.entries.contains { $0.result == .refused }
-            let isDifferent = report.entries.contains { $0.result == .different }
-            if report.entries.contains(where: { $0.result != .refused }) { report.runAdvice = runAdvice }
-            report.runAdvice?.storedValuesDiffer = isDifferent
-            report.runAdvice?.canOverwrite = report.entries.contains {
-                $0.result == .different && !$0.isKeptForRotation
-            }
-            report.runAdvice?.keepsRotatingSecrets = report.entries.contains(where: \.isKeptForRotation)
-            report.runAdvice?.hasRefusals = hasRefusals
-            await show(report, of: client)
-            if let project = report.runAdvice?.project, project.isChanged {
-                if !dryRun { try project.write() }
-                FileHandles.printToStandardError(
-                    "\(dryRun ? "Would add" : "Added") the environment \(project.environment) to \(ProjectFile.name).")
-            }
-            if format != .json, let advice = report.runAdvice { FileHandles.printToStandardError(advice.text) }
-            if !report.isInSync { throw ExitCode.failure }
-        }
-
-        private func show(_ report: ImportReport, of client: APIClient) async {
-            if format == .json { return FileHandles.print(JSONText.line(report)) }
-            FileHandles.print(report.lines + (await report.denialText(source: client, target: client)) + report.summary)
-            if let warning = report.folderWarning { FileHandles.printToStandardError(warning.text) }
-        }
-    }
 
     struct FromAWS: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -216,6 +112,8 @@ package struct ImportCommands: AsyncParsableCommand {
         var history = false
         @Option(help: "A prefix for the names in the cluster, like prod/.", transform: { NameSelection($0).folderText })
         var prefix = ""
+        @Flag(help: "Accept a prefix that looks like a folder without its slash.")
+        var force = false
         @OptionGroup var target: TargetOptions
 
         func validate() throws { try NameSelection(prefix).requireSecrets() }
@@ -233,7 +131,9 @@ package struct ImportCommands: AsyncParsableCommand {
                 at: try address.parse(VaultAddress.parse),
                 tls: try VaultClient.tls(caPath: fromCaBundle, variable: EnvironmentVariables.text),
                 token: try Self.token(), namespace: fromNamespace ?? EnvironmentVariables.text("VAULT_NAMESPACE"))
-            ImportCommands.warnOfMissingSlash(in: prefix)
+            var doubts = Doubts()
+            doubts.addIfSlashIsMissing(in: prefix)
+            try doubts.refuse(unlessForced: force)
             try await target.importAll(
                 VaultSource(
                     vault, mount: Self.normalizedPath(mount), folder: Self.normalizedPath(folder), prefix: prefix,
@@ -264,18 +164,19 @@ package struct ImportCommands: AsyncParsableCommand {
         @Argument(help: ArgumentHelp("The file, or '-' for standard input.", valueName: "file"))
         var path: String
         @Option(
-            help: "A prefix for the names in the cluster, like dev/shop/.", transform: { NameSelection($0).folderText })
-        var prefix = ""
+            help: "The folder in the cluster, like dev/shop/, or '' for none. Needed unless the names have folders.",
+            transform: { NameSelection($0).folderText })
+        var prefix: String?
         @Option(help: .init("Store all values, also empty ones, in one JSON secret.", valueName: "name"))
         var secret: String?
         @Flag(help: "Leave out the values that have a placeholder or refer to another store.")
         var skipPlaceholders = false
         @Flag(help: "Import values that look encrypted, unchanged.")
         var allowEncrypted = false
-        @Flag(help: "Import a file that looks like another format or another tool's export, or that has references.")
+        @Flag(help: "Store what is in doubt as it is, and import the other lines if some are refused.")
         var force = false
 
-        func validate() throws { try NameSelection(prefix + (secret ?? "")).requireSecrets() }
+        func validate() throws { try NameSelection((prefix ?? "") + (secret ?? "")).requireSecrets() }
     }
 
     struct FromEnvironment: AsyncParsableCommand {
@@ -285,8 +186,8 @@ package struct ImportCommands: AsyncParsableCommand {
             discussion: """
                 Tools read some lines differently. Such lines are refused, unless --dialect says which tool the file is for.
 
-                Without a dialect, $NAME and text in single quotes stay literal, and a # starts a comment only after \
-                white space. With one, references resolve only to earlier lines, and the last value of a name wins, \
+                Without a dialect, a reference like $DB_HOST is refused, text in single quotes stays literal, and a # \
+                starts a comment only after white space. With one, references resolve only to earlier lines, and the last value of a name wins, \
                 except with sops.
 
                 Example:
@@ -305,28 +206,37 @@ package struct ImportCommands: AsyncParsableCommand {
         @OptionGroup var target: TargetOptions
 
         func validate() throws {
-            guard !writeProjectFile || file.secret != nil || file.prefix.hasSuffix("/") else {
+            guard !writeProjectFile || file.secret != nil || file.prefix?.hasSuffix("/") == true else {
                 throw ValidationError("--write-project-file needs a folder that ends with '/', like --prefix dev/shop/")
             }
         }
 
         func run() async throws {
-            let (items, entries, emptyNames) = try file.read(as: .env) { reader, text throws(InvalidValue) in
-                try reader.environment(text, dialect: dialect, skipsEmpty: writeProjectFile && file.secret == nil)
+            var variables: (entries: [EnvironmentReader.Entry], emptyNames: [String]) = ([], [])
+            let content = try file.read(as: .env) { reader, text throws(InvalidValue) in
+                let read = try reader.environment(
+                    text, dialect: dialect, skipsEmpty: writeProjectFile && file.secret == nil)
+                variables = (read.entries, read.emptyNames)
+                return read.items
             }
-            for warning in entries.compactMap(\.warning) { FileHandles.printToStandardError("Warning: " + warning) }
-            let secretName = file.secret.map { file.prefix + $0 }
+            let prefix = file.prefix ?? ""
+            let secretName = file.secret.map { prefix + $0 }
             var project: ProjectFileUpdate?
             if writeProjectFile {
+                guard !content.items.isEmpty else {
+                    throw ImportFile.refusal(
+                        "has no variable to import, so \(ProjectFile.name) is not written; check the file", file.path)
+                }
                 project = try ProjectFileUpdate(
-                    adding: secretName ?? file.prefix, as: secretName == nil ? .folders : .secrets,
-                    emptyVariables: emptyNames,
+                    adding: secretName ?? prefix, as: secretName == nil ? .folders : .secrets,
+                    emptyVariables: variables.emptyNames,
                     to: try ProjectFile.readOwned(at: ProjectFile.name, advice: "import without --write-project-file"))
             }
-            for warning in project?.warnings ?? [] { FileHandles.printToStandardError(warning) }
             let advice = RunAdvice(
-                entries, secret: secretName, prefix: file.prefix, arguments: CommandLine.arguments, project: project)
-            try await target.importAll(items, of: file, runAdvice: advice)
+                variables.entries, secret: secretName, prefix: prefix, arguments: CommandLine.arguments,
+                project: project)
+            try await target.importAll(
+                content, isForced: file.force, runAdvice: advice, warnings: project?.warnings ?? [])
         }
     }
 
@@ -345,10 +255,10 @@ package struct ImportCommands: AsyncParsableCommand {
         @OptionGroup var target: TargetOptions
 
         func run() async throws {
-            let items = try file.read(as: .json) { reader, text throws(InvalidValue) in
+            let content = try file.read(as: .json) { reader, text throws(InvalidValue) in
                 try reader.json(text)
             }
-            try await target.importAll(items, of: file)
+            try await target.importAll(content, isForced: file.force)
         }
     }
 }

@@ -41,7 +41,6 @@ package enum ImportFile {
             guard error == .invalid, format == .properties, let text = PropertiesReader.utf8(fromLatin1: content) else {
                 throw refusal(error.rawValue, path)
             }
-            FileHandles.printToStandardError("Warning: the file is not UTF-8, so it is read as ISO 8859-1.")
             return text
         }
     }

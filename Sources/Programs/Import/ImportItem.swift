@@ -46,10 +46,17 @@ struct ImportItem {
     var isWholeFile = false
     /// Whether the source is a Secrets Manager, which may still be the one that rotates the password.
     var mayRotateAtSource = false
+    /// Whether a file gives the name an empty or null value.
+    private(set) var hasNoValue = false
 
     init(name: String, _ secret: Result<ImportedSecret, InvalidValue>) {
         self.name = name
         self.secret = secret
+    }
+
+    init(withoutValue name: String, _ error: InvalidValue) {
+        self.init(name: name, .failure(error))
+        hasNoValue = true
     }
 
     /// For sources that have a single value per name.
@@ -60,6 +67,17 @@ struct ImportItem {
 }
 
 extension ImportItem {
+    /// Why no cluster would take the item; nil if one may.
+    var refusal: InvalidValue? {
+        do throws(InvalidValue) {
+            try SecretImporter.checkLimits(try secret.get(), name: name)
+            return nil
+        } catch { return error }
+    }
+
+    /// The only value of an item from a file; nil if the item is refused.
+    var fileValue: FetchedSecretValue? { try? secret.get().versions.first?.value }
+
     var asWholeFile: ImportItem {
         var item = self
         item.isWholeFile = true
@@ -75,6 +93,7 @@ extension ImportItem {
             return .success(FetchedSecretValue(isText: true, bytes: bytes))
         }
         self.init(name: entry.name.map { prefix + $0 } ?? "line \(entry.line)", value: value)
+        hasNoValue = entry.hasEmptyValue
     }
 }
 

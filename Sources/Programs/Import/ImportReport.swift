@@ -29,10 +29,6 @@ package struct ImportReport: Encodable {
         var reason: String?
         /// What the source has and the copy lacks, such as "its resource policy".
         package var skipped: [String]?
-        /// The secret that was written.
-        var arn: String?
-        /// The version that was current before the write.
-        var replacedVersionID: String?
         /// Whether the secret is different, and `--overwrite` would not replace it either.
         var isKeptForRotation = false
 
@@ -43,17 +39,13 @@ package struct ImportReport: Encodable {
         }
     }
 
-    private enum CodingKeys: CodingKey { case dryRun, secrets, parameters, run, warning }
+    private enum CodingKeys: CodingKey { case dryRun, secrets, parameters, run }
 
     private let dryRun: Bool
     /// Whether the entries are parameters rather than secrets.
     private let isOfParameters: Bool
     package var entries: [Entry] = []
     var runAdvice: RunAdvice?
-    /// Whether the user is expected to choose a folder, as for the keys of a file.
-    var expectsFolder = false
-
-    var folderWarning: MissingFolderWarning? { expectsFolder ? MissingFolderWarning(entries, isDryRun: dryRun) : nil }
 
     package init(dryRun: Bool, isOfParameters: Bool = false) {
         self.dryRun = dryRun
@@ -65,7 +57,6 @@ package struct ImportReport: Encodable {
         try container.encode(dryRun, forKey: .dryRun)
         try container.encode(entries, forKey: isOfParameters ? .parameters : .secrets)
         try container.encodeIfPresent(runAdvice, forKey: .run)
-        try container.encodeIfPresent(folderWarning, forKey: .warning)
     }
 
     var isInSync: Bool { entries.allSatisfy(\.result.isInSync) }

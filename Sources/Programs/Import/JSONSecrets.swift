@@ -10,14 +10,7 @@ internal import SecretReader
 enum JSONSecrets {
     /// In a JSON file, an object with only this member stands for a binary value.
     static let binaryMember = "conclave:base64"
-
-    /// - Parameter prefix: The prefix for the secrets' names.
-    /// - Throws: ``InvalidValue`` if the text as a whole is unusable.
-    static func read(_ text: SecretBytes, prefix: String = "", allowsEncrypted: Bool = false) throws(InvalidValue)
-        -> [ImportItem]
-    {
-        items(try readObject(text), prefix: prefix, allowsEncrypted: allowsEncrypted, decodesBinary: true)
-    }
+    private static let nullError = InvalidValue("is null, and no value")
 
     static func readObject(_ text: SecretBytes) throws(InvalidValue) -> [JSONMember] {
         guard case .object(let members) = try parse(text) else {
@@ -56,6 +49,7 @@ enum JSONSecrets {
             if decodesBinary, let binary = binaryValue(member.value) {
                 return ImportItem(name: prefix + member.name, value: binary)
             }
+            if case .null = member.value { return ImportItem(withoutValue: prefix + member.name, nullError) }
             let valueError = allowsEncrypted ? nil : encryptionError(in: member.value)
             return ImportItem(name: prefix + member.name, value: valueError.map { .failure($0) } ?? value(member.value))
         }
@@ -74,7 +68,7 @@ enum JSONSecrets {
         switch json {
         // Only a `!!binary` value of YAML is not UTF-8.
         case .secret(let text): return .success(FetchedSecretValue(isText: text.isUTF8, bytes: text))
-        case .null: return .failure(InvalidValue("is null, and no value"))
+        case .null: return .failure(nullError)
         default: return .success(FetchedSecretValue(isText: true, bytes: json.serialized))
         }
     }

@@ -33,6 +33,21 @@ package struct SecretImporter {
         }
     }
 
+    /// Returns the members of the cluster's secret that overwriting it with a file's item would remove. A secret that
+    /// cannot be read is not overwritten either.
+    mutating func membersRemoved(by item: ImportItem) async throws -> [String] {
+        guard item.refusal == nil, let value = item.fileValue,
+            let stored = try await cluster.call("GetSecretValue", { $0.member("SecretId", item.name) }).value
+        else { return [] }
+        let members = Self.removedMembers(replacing: stored, with: value)
+        guard !members.isEmpty else { return [] }
+        let description = try await cluster.call("DescribeSecret") { $0.member("SecretId", item.name) }
+        if case .refused = try await judgeReplacement(of: stored, with: value, item, description: description) {
+            return []
+        }
+        return members
+    }
+
     /// Creates a secret with one value. A dry run only checks that this would work.
     ///
     /// - Throws: ``InvalidValue`` if the secret is refused; ``ClientFailure`` if the cluster does not respond.
@@ -52,7 +67,7 @@ package struct SecretImporter {
     }
 
     /// Checks the cluster's limits up front, so that a dry run reports violations and no secret is left half imported.
-    private static func checkLimits(_ secret: ImportedSecret, name: String) throws(InvalidValue) {
+    static func checkLimits(_ secret: ImportedSecret, name: String) throws(InvalidValue) {
         guard SecretLimits.isValidName(name) else {
             throw InvalidValue(
                 "cannot be the name of a secret: that has 1 to 512 letters, digits and characters of -/_+=.@!")
@@ -139,11 +154,14 @@ package struct SecretImporter {
                 return entry
             }
         }
+        let removedMembers = change.map { Self.removedMembers(replacing: $0.stored, with: $0.new) } ?? []
+        let removal = removedMembers.isEmpty ? nil : "removes " + removedMembers.listed(atMost: Doubts.placesMax)
         if !differingLabels.isEmpty, !overwrites {
             return ImportReport.Entry(
                 name: name, result: .different,
                 reason:
                     "has another value in the cluster (\(differingLabels.joined(separator: ", "))); --overwrite replaces it"
+                    + (removal.map { " and " + $0 } ?? "")
                     + (isRotating ? ", but it rotates, so the source may be out of date" : ""))
         }
         let history = try await planHistory(of: secret, name, isNew: isNew)
@@ -153,35 +171,17 @@ package struct SecretImporter {
         if isNew { try Self.checkCreation(of: secret, name: name) } else { try Self.checkIsNotReplica(of: description) }
         try Self.checkLabelCount(of: description.labels.union(missingLabels), writesHistory: history != nil)
         var writes = Self.planWrites(of: secret, changedLabels: missingLabels + differingLabels)
-        var arn = description.json?["ARN"]?.text
-        if isNew { arn = try await createWithFirstVersion(secret, takenFrom: &writes, name) }
+        if isNew { try await createWithFirstVersion(secret, takenFrom: &writes, name) }
         if isDryRun {
             try await probeWrites(writes.map(\.labels), name)
         } else {
             for (version, labels) in writes { try await write(version, labels, name) }
         }
-        if isNew { Self.warnIfNamedLikeFolder(name) }
         if isRotating { warnOfReplacedRotatingSecret(name) }
-        let removedMembers = change.map { Self.removedMembers(replacing: $0.stored, with: $0.new) } ?? []
-        if !removedMembers.isEmpty {
-            FileHandles.printToStandardError(
-                "Warning: --overwrite \(isDryRun ? "would remove" : "removed") these members of \(name): "
-                    + "\(removedMembers.joined(separator: ", ").asOneLine).")
-        }
         if let history { try await importHistory(history, name) }
-        var entry = ImportReport.Entry(
-            name: name, result: isNew ? .created : differingLabels.isEmpty ? .completed : .overwritten)
-        entry.arn = arn
-        entry.replacedVersionID = description.currentVersionID
-        return entry
-    }
-
-    /// Warns about a new secret whose name ends with a slash, since `diff`, `copy` and `export` take it for a folder.
-    package static func warnIfNamedLikeFolder(_ name: String) {
-        guard name.hasSuffix("/") else { return }
-        FileHandles.printToStandardError(
-            "Warning: '\(name)' ends with a slash, so it names one secret that looks like a folder. "
-                + "Folders need not be created.")
+        return ImportReport.Entry(
+            name: name, result: isNew ? .created : differingLabels.isEmpty ? .completed : .overwritten,
+            reason: removal.map { "it " + $0 })
     }
 
     /// Returns the top-level members of `old` that `new` lacks. Only a JSON object has members.
@@ -213,23 +213,19 @@ package struct SecretImporter {
     }
 
     /// Creates the secret, and leaves in `writes` what PutSecretValue must still write.
-    ///
-    /// - Returns: The secret's ARN; nil in a dry run.
     private mutating func createWithFirstVersion(
         _ secret: ImportedSecret, takenFrom writes: inout [Write], _ name: String
-    ) async throws -> String? {
+    ) async throws {
         let firstWrite = try await takeFirstVersion(from: &writes, isTagged: !secret.tags.isEmpty, name)
-        var arn: String?
         if isDryRun {
             try await probeCreation(of: secret, name)
         } else {
-            arn = try await create(secret, with: firstWrite?.version, name)
+            try await create(secret, with: firstWrite?.version, name)
         }
         if let (version, labels) = firstWrite {
             let unattached = try await attach(labels.filter { $0 != VersionPlan.currentLabel }, to: version, name)
             if !unattached.isEmpty { writes.insert((version, unattached), at: 0) }
         }
-        return arn
     }
 
     /// Returns the labels that the cluster's secret lacks, those that point to a different value there, and both
@@ -298,10 +294,8 @@ package struct SecretImporter {
         }
     }
 
-    /// Returns the new secret's ARN.
-    @discardableResult
     private mutating func create(_ secret: ImportedSecret, with version: ImportedSecret.Version?, _ name: String)
-        async throws -> String?
+        async throws
     {
         let token = version?.id ?? Self.newVersionID()
         let answer = try await cluster.call("CreateSecret") { json in
@@ -310,7 +304,6 @@ package struct SecretImporter {
             if let version { Self.writeValue(version.value, to: &json) }
         }
         try answer.requireSuccess()
-        return answer.json?["ARN"]?.text
     }
 
     mutating func write(_ version: ImportedSecret.Version, _ labels: [String], _ name: String) async throws {
@@ -375,16 +368,6 @@ extension SecretsAnswer {
     /// - Throws: ``InvalidValue`` with the cluster's error message, unless the request succeeded.
     func requireSuccess() throws(InvalidValue) {
         guard status == 200 else { throw InvalidValue("is refused by the cluster: \(refusal)") }
-    }
-
-    /// The ID of the current version in a DescribeSecret response.
-    fileprivate var currentVersionID: String? {
-        guard case .object(let versions)? = json?["VersionIdsToStages"] else { return nil }
-        for version in versions {
-            guard case .array(let labels) = version.value else { continue }
-            if labels.compactMap(\.text).contains(VersionPlan.currentLabel) { return version.name }
-        }
-        return nil
     }
 
     /// The labels of all versions in a DescribeSecret response.

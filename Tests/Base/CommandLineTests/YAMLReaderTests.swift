@@ -21,26 +21,19 @@ struct YAMLReaderTests {
         #expect(root.pairs?.map(\.value.text) == ["0600", "no", "a\0\u{FC}", "x\n"])
     }
 
-    private func warnings(_ text: String) throws -> [String] {
-        var warnings: [String] = []
-        _ = try YAMLReader.read(text, path: "f") { warnings.append($0) }
-        return warnings
-    }
-
     @Test(
         arguments: ["\r", "\u{85}", "\u{2028}", "\u{2029}"],
         ["# c~b: 2", "b: 2 # c~d: 3", "b: [2,# c~3]", "b: | # c~  d", "b: &x # c~  2", "# c~ ~b: 2", "b: [2 # c~ ]"])
-    func `text that a comment seems to contain is reported`(lineBreak: String, line: String) throws {
+    func `text that a comment seems to contain is refused`(lineBreak: String, line: String) {
         let text = "a: 1\r\n" + line.replacing("~", with: lineBreak) + "\n"
-        #expect(try warnings(text).map { $0.hasPrefix("Warning: line 2 of 'f' has the invisible") } == [true])
-        #expect(throws: CommandFailure.self) { try YAMLReader.read(text, path: "f", refusesHiddenText: true) }
+        #expect(refusal(text).hasPrefix("line 2 of 'f' has the invisible"))
     }
 
     @Test(arguments: [
         "a: 1 # c\r\r\nb: 2", "# c\u{2028}# d\na: 1", "a: 'b #c\u{2028} d'", "a: |\n  # c\u{85}  d\n", "a: 1\rb: 2",
     ])
     func `an unusual line break that hides nothing is accepted`(text: String) throws {
-        #expect(try warnings(text) == [])
+        #expect(try read(text)["a"] != nil)
     }
 
     @Test func `an alias cannot repeat a long key without bound`() {
@@ -75,10 +68,8 @@ struct YAMLReaderTests {
     }
 
     @Test(arguments: ["a:\n  b:\u{A0}c", "a:\n  -\u{A0}b", "a:\n- Note:\u{A0}b", "a:\n  [b,\u{A0}c]"])
-    func `a no-break space that may be text gets a warning`(text: String) throws {
-        var warning = ""
-        _ = try YAMLReader.read(text, path: "f") { warning = $0 }
-        #expect(warning.contains("line 2 of 'f' has a no-break space"))
+    func `a no-break space that may be text is refused`(text: String) {
+        #expect(refusal(text).hasPrefix("line 2 of 'f' has a no-break space"))
     }
 
     @Test(arguments: [

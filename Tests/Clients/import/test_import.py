@@ -32,7 +32,7 @@ def test_import_from_an_env_file(own_node: Node, tmp_path: Path) -> None:
     refused = {"p/EMPTY": "refused is empty", "line 6": "refused is not NAME=VALUE"}
 
     def results(*options: str) -> dict[str, str]:
-        status, secrets = run_import(own_node, "env", file, "--prefix", "p/", *options)
+        status, secrets = run_import(own_node, "env", file, "--prefix", "p/", "--force", *options)
         assert status == 1 and all(secrets.pop(name).startswith(reason) for name, reason in refused.items())
         return secrets
 
@@ -61,7 +61,7 @@ def test_import_from_a_json_file(own_node: Node, tmp_path: Path) -> None:
     client.create_secret(Name="a")
     client.create_secret(Name="gone", SecretString="x")
     client.delete_secret(SecretId="gone")
-    status, secrets = run_import(own_node, "json", file)
+    status, secrets = run_import(own_node, "json", file, "--prefix", "", "--force")
     assert status == 1 and (secrets["a"], secrets["b"]) == ("completed", "created")
     assert (
         "cannot be the name" in secrets["c d"]
@@ -71,7 +71,7 @@ def test_import_from_a_json_file(own_node: Node, tmp_path: Path) -> None:
     assert values(own_node) == {"a": value, "b": json.dumps({"user": value}, separators=(",", ":"))}
 
     own = own_node.client_environment()
-    done = conclave("import", "json", file, "--dry-run", **own)
+    done = conclave("import", "json", file, "--prefix", "", "--force", "--dry-run", **own)
     assert done.stdout.splitlines()[0].split() == ["equal", "a"] and done.stdout.splitlines()[-1].endswith(
         "2 equal, 3 refused."
     )

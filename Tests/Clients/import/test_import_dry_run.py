@@ -80,20 +80,21 @@ def checked_dry_run(node: Node, *arguments: object, **environment: str) -> dict[
 @LONG
 def test_dry_run_predicts_permission_and_limit_errors_for_a_file(own_node: Node, tmp_path: Path) -> None:
     file = tmp_path / "secrets.json"
+    command = ("json", file, "--prefix", "")
     file.write_text(json.dumps({"a": new_value()}))
-    assert "secretsmanager:CreateSecret" in checked_dry_run(own_node, "json", file, **user(own_node, *READ))["a"]
+    assert "secretsmanager:CreateSecret" in checked_dry_run(own_node, *command, **user(own_node, *READ))["a"]
     creator = user(own_node, *READ, "CreateSecret")
-    assert checked_dry_run(own_node, "json", file, **creator) == {"a": "created"}
+    assert checked_dry_run(own_node, *command, **creator) == {"a": "created"}
     file.write_text(json.dumps({"a": new_value()}))
-    assert "secretsmanager:PutSecretValue" in checked_dry_run(own_node, "json", file, "--overwrite", **creator)["a"]
-    assert checked_dry_run(own_node, "json", file, "--overwrite", **user(own_node, *READ, "PutSecretValue")) == {
+    assert "secretsmanager:PutSecretValue" in checked_dry_run(own_node, *command, "--overwrite", **creator)["a"]
+    assert checked_dry_run(own_node, *command, "--overwrite", **user(own_node, *READ, "PutSecretValue")) == {
         "a": "overwritten"
     }
 
     file.write_text(
         json.dumps({"rds!db": "x", "longest": "ü" * 32_768, "longer": "ü" * 32_769, "n" * 512: "x", "n" * 513: "x"})
     )
-    secrets = checked_dry_run(own_node, "json", file)
+    secrets = checked_dry_run(own_node, *command, "--force")
     assert [result.split()[0] for result in secrets.values()] == ["refused", "created", "refused", "created", "refused"]
 
 

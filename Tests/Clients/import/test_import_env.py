@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import base64
 import random
+import re
 import textwrap
 from pathlib import Path
 
@@ -67,9 +68,13 @@ def agreed_values(files: list[Path]) -> list[Variables]:
 
 @LONG
 def test_without_a_dialect_lines_are_read_as_documented_or_refused(node: Node, tmp_path: Path) -> None:
-    results = import_env_files(node, write_env_files(tmp_path, list(TABLE)))
-    assert {text: result.stored.get("A") for text, result in zip(TABLE, results)} == TABLE
-    assert all(result.refused for result in results if "A" not in result.stored)
+    results = import_env_files(node, write_env_files(tmp_path, list(TABLE)), force=False)
+    assert {text: result.stored.get("A") for text, result in zip(TABLE, results)} == {
+        **TABLE,
+        # Its variable B is refused, which stops the file.
+        "B=c\\\\\nA=b": None,
+    }
+    assert all(result.status for result in results if "A" not in result.stored)
 
 
 def test_table_matches_the_values_that_all_parsers_agree_on(tmp_path: Path) -> None:
@@ -205,28 +210,13 @@ def test_shell_code_that_may_set_variables_blocks_all_variables(node: Node, tmp_
         assert "s3c" not in result.printed
 
 
-def test_a_reference_that_is_kept_as_text_gets_a_warning(node: Node, tmp_path: Path) -> None:
-    warned = {
+def test_a_reference_that_would_stay_text_is_in_doubt(node: Node, tmp_path: Path) -> None:
+    doubted = {
         'B=b\nA="x $B"': ["A"], "B=${X}\nA=$B": ["A"], "B=b\nA=$B\nC=$A": ["A", "C"], "A=$B\nB=b\nA=$B": ["A"],
         "B=b\nA='$B'": [], "A=$B\nB=b": [], "A=$A": [], "B=b\nA=$Bc$OUTSIDE": [], "B=b\nA=c # $B": [], "B=b\nA=$B${B}": [],
     }  # fmt: skip
-    url, *results = import_env_files(
-        node, write_env_files(tmp_path, ["HOST=h\nPW=abc\nURL=postgres://u:$PW@$HOST/x", *warned])
-    )
-    assert url.status == 0 and url.stored["URL"] == "postgres://u:$PW@$HOST/x" and "kept" not in url.printed
-    assert url.warnings == [
-        "Warning: URL has a reference to an earlier variable, which was kept as text; to "
-        "fill it in, give --dialect shell or compose"
-    ]
-    assert {text: [line.split()[1] for line in result.warnings] for text, result in zip(warned, results)} == warned
-
-
-@pytest.mark.parametrize("dialect", [None, "node", "sops", "raw", "python-dotenv"])
-def test_a_braced_reference_is_filled_in_or_reported(node: Node, tmp_path: Path, dialect: str | None) -> None:
-    text = "P=pw12\nBARE=a${P}\nDOUBLE=\"a${P}\"\nSINGLE='a${P}'\nDEFAULT='a${P:-x}'\nREPLACED='a${P}'\nREPLACED=a"
-    [result] = import_env_files(node, write_env_files(tmp_path, [text]), dialect)
-    warned = [line.split()[1] for line in result.warnings if "kept as text" in line]
-    assert warned == [name for name, value in result.stored.items() if "${" in value]
+    results = import_env_files(node, write_env_files(tmp_path, list(doubted)), force=False)
+    assert [re.findall(r"(\w+) \(line \d\)", result.printed) for result in results] == list(doubted.values())
 
 
 @LONG

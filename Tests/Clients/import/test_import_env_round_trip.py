@@ -65,21 +65,6 @@ def test_one_refused_line_leaves_the_json_secret_alone(node: Node, sm: Any, name
     assert sm.get_secret_value(SecretId=name)["SecretString"] == '{"A": "1", "B": "2"}'
 
 
-def test_warns_of_removed_members_and_of_surprising_names(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
-    def warnings(*options: str) -> str:
-        done = conclave(
-            "import", "env", write_env(tmp_path / ".env", {"A": "3"}), *options, **node.client_environment()
-        )
-        assert done.returncode == 0, done.stderr
-        return done.stderr
-
-    sm.create_secret(Name=name, SecretString='{"A": "1", "B": "2"}')
-    assert f"would remove these members of {name}: B." in warnings("--secret", name, "--overwrite", "--dry-run")
-    assert f"removed these members of {name}: B." in warnings("--secret", name, "--overwrite")
-    assert "looks like a folder" in warnings("--secret", name + "/", "--dry-run")
-    assert f"give --prefix {name}/." in warnings("--prefix", name, "--dry-run")
-
-
 def test_advice_for_a_reference_fills_it_in(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
     (tmp_path / ".env").write_text("P=pw12\nU=postgres://app:${P}@db\n")
     words = ["import", "env", tmp_path / ".env", "--prefix", name + "/"]

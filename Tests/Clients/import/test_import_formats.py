@@ -68,7 +68,7 @@ twice=first
 twice=last
 list=a,\
      #b\\
-a\=b=\ \u00e4\uD83D\uDE00\n\q
+a\=b=\ \u00e4\uD83D\uDE00\n\;
 """
 FILES = {
     "kubernetes": (
@@ -89,8 +89,8 @@ FILES = {
             "pin": "010",
             "number": "1e3",
             "word": "null",
-            "base": '{"user":"Jürgen","port":"5432","options":null}',
-            "prod/db": '{"user":"Jürgen","options":null,"host":"db","port":"1"}',
+            "base": '{"user":"Jürgen","port":5432,"options":null}',
+            "prod/db": '{"user":"Jürgen","options":null,"host":"db","port":1}',
             "pem": "one\ntwo\n",
             "raw": b"\xff\0",
         },
@@ -105,7 +105,7 @@ FILES = {
             "spaced": '"two" words',
             "twice": "last",
             "list": "a,#b\\",
-            "a=b": " ä😀\nq",
+            "a=b": " ä😀\n;",
         },
     ),
 }
@@ -133,7 +133,7 @@ def test_resaved_files_give_the_same_result(node: Node, tmp_path: Path, kind: st
         for encoding in encodings:
             done, stored = import_file(node, kind, tmp_path / "file", form.encode(encoding))
             assert (done.returncode, stored) == (0, expected), (encoding, done.stderr)
-            assert ("ISO 8859-1" in done.stderr) == (encoding == "latin-1")
+            assert "Warning" not in done.stderr
 
 
 def test_namespaces_are_kept_apart(node: Node, tmp_path: Path) -> None:
@@ -150,7 +150,7 @@ def test_unreadable_values_are_refused_singly(node: Node, tmp_path: Path) -> Non
     done, stored = import_file(node, "kubernetes", tmp_path / "file", text)
     assert (done.returncode, stored) == (1, {"db/good": "a"})
     assert "plain: is not Base64" in done.stdout and "old: is still encrypted" in done.stdout
-    done, stored = import_file(node, "properties", tmp_path / "file", f"a=b\n\n{MARKER}\nQWJjZGVmZ2hpag==\n")
+    done, stored = import_file(node, "properties", tmp_path / "file", f"a=b\n\n{MARKER}\nQWJjZGVmZ2hpag==\n", "--force")
     assert (done.returncode, stored) == (1, {"a": "b"}) and "line 3:" in done.stdout and "line 4:" in done.stdout
 
 
@@ -235,11 +235,12 @@ def test_random_properties_agree_with_java(node: Node, tmp_path: Path) -> None:
         for number in range(600)
     )
     (tmp_path / "Read.java").write_text(JAVA_READER)
-    done, stored = import_file(node, "properties", tmp_path / "file", text)
-    warnings = ("repeated with another value", "ends with a space or a tab", "a backslash is read as an escape")
-    assert [line for line in done.stderr.splitlines() if not any(text in line for text in warnings)] == []
+    done, stored = import_file(node, "properties", tmp_path / "file", text, "--force")
+    assert done.stderr == ""
     lines = subprocess.check_output(["java", "Read.java", "file", "saved"], cwd=tmp_path, timeout=120).split()
     pairs = (base64.b64decode(line).decode().split("\0") for line in lines)
     expected = {name: value for name, value in pairs if value and name.isascii() and name.replace("=", "a").isalnum()}
     assert len(expected) > 300 and stored == expected
-    assert import_file(node, "properties", tmp_path / "file", (tmp_path / "saved").read_bytes())[1] == expected
+    assert (
+        import_file(node, "properties", tmp_path / "file", (tmp_path / "saved").read_bytes(), "--force")[1] == expected
+    )

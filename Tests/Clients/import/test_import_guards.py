@@ -53,6 +53,13 @@ CONVERTIBLE = {
     "secret": ("json", "f", AWS_SECRET, {"a": VALUE}),
     "secrets": ("json", "f", {"SecretValues": [AWS_SECRET], "Errors": []}, {"a": VALUE}),
     "infisical": ("json", "f", [{"key": "A", "value": VALUE, "type": "shared"}], {"A": VALUE}),
+    "consul": (
+        "json",
+        "f",
+        [{"key": key, "flags": 0, "value": value} for key, value in {"a/": "", "a/b": "czNjcmV0", "c": "/wA="}.items()],
+        {"a/b": "s3cret", "c": b"\xff\0"},
+    ),
+    "vault data": ("json", "f", {"data": {"A": VALUE}, "metadata": {"created_time": "", "version": 1}}, {"A": VALUE}),
     "terraform": ("json", "f", {"a": {"sensitive": True, "type": "string", "value": VALUE}}, {"a": VALUE}),
     "1password item": (
         "json",
@@ -149,10 +156,9 @@ def test_conversion_keeps_the_secret_and_the_connection(node: Node, tmp_path: Pa
     assert {name: json.loads(value) for name, value in stored.items()} == {"app": {"B": "b"}}
 
 
-def test_file_named_env_only_gets_warnings_about_properties(node: Node, tmp_path: Path) -> None:
+def test_file_named_env_is_not_taken_for_properties(node: Node, tmp_path: Path) -> None:
     done, stored = import_file(node, "env", tmp_path / "h.env", "log-level=debug #x\na.b=c\\!")
     assert (done.returncode, stored) == (0, {"log-level": "debug", "a.b": "c\\!"})
-    assert "Warning: log-level ends before" in done.stderr and "Warning: a.b has backslashes" in done.stderr
 
 
 def test_run_advice_says_that_the_stored_values_differ(node: Node, name: str, tmp_path: Path) -> None:
@@ -170,7 +176,7 @@ def test_similar_files_still_import(node: Node, tmp_path: Path) -> None:
     assert import_file(node, "json", file, json.dumps(members))[1].keys() == members.keys()
     done, stored = import_file(node, "env", file, "a.dir=C:\\temp\na.port=80 # http\nB=c #d\na.q='\\!'\nE=key,value")
     assert stored == {"a.dir": "C:\\temp", "a.port": "80", "B": "c", "a.q": "\\!", "E": "key,value"}
-    assert done.returncode == 0 and done.stderr.startswith("Warning: a.port ends before")
+    assert done.returncode == 0
     assert import_file(node, "env", file, "a.b=c #d", "--dialect", "compose")[1] == {"a.b": "c"}
     assert import_file(node, "env", file, "A: b", "--dialect", "compose")[1] == {"A": "b"}
     assert import_file(node, "env", file, "a.b=c\\!", "--force")[1] == {"a.b": "c\\!"}

@@ -1,4 +1,4 @@
-"""`conclave import` stores what a file means, and names what it may have misread. ImportTests has the single rules."""
+"""`conclave import` stores what a file means, and refuses what it may have misread. ImportTests has the single rules."""
 
 from __future__ import annotations
 
@@ -12,39 +12,36 @@ import pytest
 from support.importer import import_file
 from support.marks import LONG
 from support.node import MARKER, Node, executable
-from support.operator import conclave, refusal
+from support.operator import refusal
 
 pytestmark = pytest.mark.about("import")
 
-# The text, further options, the members of the secret, and parts of the warnings.
+# The text, the members of the secret, and the name that is skipped.
 FILES = {
     "yaml": (
-        f"user: Jürgen\nport: 5432\ndb:\n  ssl: false\n  pin: 010\n  url: ${{URL}}\n  schlüssel: #{MARKER}\n",
-        ["--keep-types"],
-        {"user": "Jürgen", "port": 5432, "db": {"ssl": False, "pin": "010", "schlüssel": None}},
-        ["db.pin: stored as text", "db.url: left out", "line 7: YAML reads #"],
+        f"user: Jürgen\nport: 5432\ndb:\n  ssl: false\n  pin: 010\n  url: ${{URL}}\n  schlüssel: '#{MARKER}'\n",
+        {"user": "Jürgen", "port": 5432, "db": {"ssl": False, "pin": "010", "schlüssel": f"#{MARKER}"}},
+        "db.url",
     ),
     "properties": (
         "a.users[0].name=Jürgen\n%prod.pw=x\nurl=${URL:default}\nempty=\n#---\n%prod.pw=y\n",
-        [],
         {"a.users[0].name": "Jürgen", "%prod.pw": "y", "empty": ""},
-        ["url: left out", "%prod.pw (lines 2 and 6): differs between Spring's documents"],
+        "url",
     ),
     "kubernetes": (
         "kind: Secret\nmetadata: {name: db}\ndata: {a: YQ==, empty: ''}\nstringData:\n  url: <path:a/b#c>\n",
-        [],
         {"a": "a", "empty": ""},
-        ["url: left out"],
+        "url",
     ),
-    "env": ("A=a\nURL='{{secret:db#p}}'\n", [], {"A": "a"}, ["URL: left out"]),
-    "json": ('{"a": 1,\n"url": "ref+gcpsecrets://a/b"}\n', [], {"a": 1}, ["url: left out"]),
+    "env": ("A=a\nURL='{{secret:db#p}}'\n", {"A": "a"}, "URL"),
+    "json": ('{"a": 1,\n"url": "ref+gcpsecrets://a/b"}\n', {"a": 1}, "url"),
 }
 
 
 def check_import(node: Node, file: Path, kind: str, content: str | bytes) -> None:
-    _, options, members, warnings = FILES[kind]
-    done, stored = import_file(node, kind, file, content, "--secret", "app", "--skip-placeholders", *options)
-    assert done.returncode == 0 and all(warning in done.stderr for warning in warnings), done.stderr
+    _, members, skipped = FILES[kind]
+    done, stored = import_file(node, kind, file, content, "--secret", "app", "--skip-placeholders")
+    assert done.returncode == 0 and f"{skipped} because of a placeholder" in done.stderr, done.stderr
     assert {name: json.loads(value) for name, value in stored.items()} == {"app": members}
 
 
@@ -57,7 +54,7 @@ def test_every_format_gives_one_secret_without_placeholders(node: Node, tmp_path
 
 @LONG
 @pytest.mark.parametrize("kind", FILES)
-def test_resaved_files_give_the_same_secret_and_warnings(node: Node, tmp_path: Path, kind: str) -> None:
+def test_resaved_files_give_the_same_secret(node: Node, tmp_path: Path, kind: str) -> None:
     text = FILES[kind][0]
     for form in (text.rstrip("\n"), text + "\n\n", text.replace("\n", "\r\n"), text.replace("\n", "\r")):
         for encoding in ("utf-8", "utf-8-sig", "utf-16"):
@@ -66,22 +63,20 @@ def test_resaved_files_give_the_same_secret_and_warnings(node: Node, tmp_path: P
 
 @LONG
 @pytest.mark.parametrize(
-    "kind, text, message, expected",
+    "kind, text, message",
     [
-        ("properties", "pw=prod\n#---\npw=test", "pw (lines 1 and 3)", {"pw": "test"}),
-        ("yaml", "db: {ssl: false, port: !!int 5}", "db.ssl: a number or", {"db": '{"ssl":"false","port":5}'}),
-        ("yaml", "db:\n  password: &4wO8I", "line 2: YAML reads", {"db": '{"password":null}'}),
-        ("yaml", "db:\n  password: '{{ vault_db_password }}'", "placeholder in 'db.password'", {}),
-        ("yaml", "encryptionsalt: v1:a\nconfig:\n  pw:\n    secure: v1:b:c", "Pulumi", {}),
-        ("yaml", f"db:\n\u00a0 password: {MARKER}", "line 2: a no-break space", {}),
+        ("properties", "pw=prod\n#---\nspring.config.activate.on-profile=test\npw=test", "pw (lines 1 and 4)"),
+        ("yaml", f"db:\n  password: &{MARKER}", "line 2: YAML reads"),
+        ("yaml", f"db:\n  password: #{MARKER}", "line 2: YAML reads"),
+        ("yaml", "db:\n  password: '{{ vault_db_password }}'", "placeholder in 'db.password'"),
+        ("yaml", "encryptionsalt: v1:a\nconfig:\n  pw:\n    secure: v1:b:c", "Pulumi"),
+        ("yaml", f"db:\n\u00a0 password: {MARKER}", "line 2: a no-break space"),
     ],
-    ids=["profiles", "types", "anchor", "placeholder", "ciphertext", "no-break space"],
+    ids=["profiles", "anchor", "comment", "placeholder", "ciphertext", "no-break space"],
 )
-def test_doubtful_value_is_named(
-    node: Node, tmp_path: Path, kind: str, text: str, message: str, expected: dict
-) -> None:
+def test_doubtful_value_is_refused(node: Node, tmp_path: Path, kind: str, text: str, message: str) -> None:
     done, stored = import_file(node, kind, tmp_path / "file", text)
-    assert message in done.stderr and (done.returncode, stored) == (0 if expected else 1, expected)
+    assert message in done.stderr and (done.returncode, stored) == (1, {})
 
 
 COSTLY_FILES = {
@@ -109,11 +104,3 @@ def test_small_file_takes_little_memory_and_time(node: Node, cause: str) -> None
         timeout=60,
     )
     assert cause in refusal(done)
-
-
-@pytest.mark.parametrize("kind", FILES)
-def test_a_prefix_without_a_slash_gets_a_warning(node: Node, tmp_path: Path, kind: str) -> None:
-    (tmp_path / "file").write_text(FILES[kind][0])
-    options = ["--prefix", "prod", "--secret", "db", "--skip-placeholders", "--dry-run"]
-    done = conclave("import", kind, tmp_path / "file", *options, **node.client_environment())
-    assert done.stderr.count("give --prefix prod/.") == 1, done.stderr

@@ -73,7 +73,7 @@ def test_encrypted_value_is_refused_unless_allowed(node: Node, tmp_path: Path, n
     (tmp_path / "json").write_text(json.dumps({**values, "sops": {"nested": [SOPS]}, "plain": "ENCORE"}))
     for kind in ("env", "json"):
         prefix = f"{name}/{kind}/"
-        status, secrets = run_import(node, kind, tmp_path / kind, "--prefix", prefix)
+        status, secrets = run_import(node, kind, tmp_path / kind, "--prefix", prefix, "--force")
         assert status == 1 and secrets[prefix + "plain"] == "created"
         assert all(secrets[prefix + tool].startswith(f"refused is still encrypted, by {tool}") for tool in values), (
             secrets

@@ -15,8 +15,9 @@ import pytest
 from support.company import create_certificate, key_path
 from support.marks import LONG
 from support.node import MARKER, Node, new_name
+from support.operator import conclave
 from support.stages import versions
-from support.vault import DENIED, Import, Vault, running_vault
+from support.vault import DENIED, TOKEN, Import, Vault, running_vault
 
 pytestmark = pytest.mark.about("import")
 
@@ -311,3 +312,9 @@ def test_client_certificate_is_validated_and_presented(
     assert importer(VAULT_CLIENT_CERT=client, VAULT_CLIENT_KEY=key_path(client)).outcome == uniform_outcome(
         "created", vault
     )
+
+
+def test_a_prefix_without_its_slash_is_refused(node: Node, vault: Vault, root: Path) -> None:
+    variables = {**node.client_environment(), "VAULT_ADDR": vault.url, "VAULT_CACERT": root, "VAULT_TOKEN": TOKEN}
+    done = conclave("import", "vault", "--mount", "kv", "--prefix", "prod", **variables)
+    assert done.returncode == 1 and "for a folder, give --prefix prod/." in done.stderr and not done.stdout

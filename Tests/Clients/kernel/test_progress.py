@@ -89,7 +89,7 @@ def test_each_long_command_shows_and_erases_a_progress_line(node, tmp_path):
 
 
 def test_progress_updates_while_the_command_waits(node, tmp_path):
-    (tmp_path / "secrets.json").write_text(json.dumps({"late": "1"}))
+    (tmp_path / "secrets.json").write_text(json.dumps({"app/late": "1"}))
     node.pause()
     try:
         with on_a_terminal(node, "import", "json", tmp_path / "secrets.json") as (_, screen):

@@ -20,12 +20,13 @@ TABLE: dict[str, str | None] = {
     "# B=c\n\nA=b\nA='b'": "b", "A=0123456789abcdefXY\nEMPTY=\nNO_KEY=": "0123456789abcdefXY", r"A='b\'": "b\\",
     "A=0123456789abcdef\nKEY=": "0123456789abcdef", "B=c\\\\\nA=b": "b",
     # The manual specifies how these are read.
-    "B=pw\nA=$B": "$B", "A=$$2y$$05$$abc": "$$2y$$05$$abc", "A=$OUTSIDE": "$OUTSIDE", r'A="b\nc"': "b\nc", r'A="b\"c"': 'b"c', "A=b#c": "b#c",
+    "B=pw\nA='$B'": "$B", "A=$$2y$$05$$abc": "$$2y$$05$$abc", "A=$OUTSIDE": "$OUTSIDE", r'A="b\nc"': "b\nc", r'A="b\"c"': 'b"c', "A=b#c": "b#c",
     "A=#fff": "#fff", "A='${B}$(c)'": "${B}$(c)", r"A='b\\c\n'": r"b\\c\n", "A=b\r\n": "b", "A='b\r\nc'\r\n": "b\nc", "B=c\rA=b\r": "b",
     'A={"k": "v\\n"}': '{"k": "v\\n"}', 'A=["it\'s"] # "c"': '["it\'s"]',
     # No shell can read these.
     "A=b c": "b c", "A = b": "b", "A=it's": "it's", "A=b`c": "b`c", "A=https://h/?b=1&c=2": "https://h/?b=1&c=2", "A=b(c": "b(c",
     # The parsers disagree on these.
+    "B=pw\nA=$B": None, "A=b@$DB_HOST/c": None,
     "A=`b`": None, 'A="`b`"': None, "export A=1 B=2": None, "A=1 B=2": None, "A=1; export A": None, "A=b;C=d": None, "export A=b c": None,
     r"A=pa\$word": None, r"A=a\ b\&c": None, r"A=b\nc": None, 'A=b"c"': None, r"A='it'\''s'": None, r"A='it\'s'": None, r"A=$'b\tc\303\274'": None,
     r'A="b\tc"': None, r'A="b\\c"': None, r'A="b\$c"': None, 'A="b\\\nc"': None, "A=b\\\nC=d": None, 'A="b"#c': None, "A='b' c": None,
@@ -34,7 +35,7 @@ TABLE: dict[str, str | None] = {
     'A=["b #c"]': None, 'A=b"c #d"': None, "A=b'c #d'": None, r'A=["b\"] #c"]': None, "A=# put yours here": None, "A=#": None, "A=#\tb": None,
 }  # fmt: skip
 
-# Maps a value to `refused`, `warned` or `stored`. FileReaderTests checks the import with the same file.
+# Maps a value to `refused`, `doubted` or `stored`. FileReaderTests checks the import with the same file.
 PLACEHOLDERS: dict[str, str] = {
     value: verdict
     for line in Path(__file__).with_name("placeholders.txt").read_text().splitlines()[1:]
@@ -48,7 +49,6 @@ class ImportResult:
     stored: Variables
     refused: dict[str, str]
     printed: str
-    warnings: list[str]
 
 
 def write_env_files(folder: Path, texts: list[str]) -> list[Path]:
@@ -58,7 +58,10 @@ def write_env_files(folder: Path, texts: list[str]) -> list[Path]:
     return files
 
 
-def import_env_files(node: Node, files: list[Path], dialect: str | None = None) -> list[ImportResult]:
+def import_env_files(
+    node: Node, files: list[Path], dialect: str | None = None, *, force: bool = True
+) -> list[ImportResult]:
+    """With `force`, a refused line stops no other, and a doubtful value is stored."""
     client = node.client()
     environment = {**node.client_environment(), **OUTSIDE}
 
@@ -73,22 +76,19 @@ def import_env_files(node: Node, files: list[Path], dialect: str | None = None) 
             "--format",
             "json",
             *(["--dialect", dialect] if dialect else []),
+            *(["--force"] if force else []),
             **environment,
         )
-        warnings = done.stderr.splitlines()
-        causes = ["kept as text", "seems to have a placeholder"] + (
-            ["repeated with different values"] if dialect else []
-        )
-        assert done.stdout and all(any(cause in line for cause in causes) for line in warnings), done.stderr
-        result = ImportResult(done.returncode, {}, {}, done.stdout.replace(prefix, ""), warnings)
-        for secret in json.loads(done.stdout)["secrets"]:
+        assert done.stdout or not force, done.stderr
+        result = ImportResult(done.returncode, {}, {}, done.stdout.replace(prefix, "") + done.stderr)
+        for secret in json.loads(done.stdout)["secrets"] if done.stdout else []:
             name = secret["name"].removeprefix(prefix)
             if secret["result"] == "created":
                 result.stored[name] = client.get_secret_value(SecretId=secret["name"])["SecretString"]
                 client.delete_secret(SecretId=secret["name"], ForceDeleteWithoutRecovery=True)
             else:
                 result.refused[name] = secret["reason"]
-        assert result.status == bool(result.refused)
+        assert result.status == bool(result.refused or "nothing was stored" in done.stderr), done.stderr
         return result
 
     with ThreadPoolExecutor(4) as pool:

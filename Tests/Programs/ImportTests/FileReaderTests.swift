@@ -45,20 +45,24 @@ struct FileReaderTests {
             #expect(error.contains("A'") && error.contains(remedy) && !error.contains(value))
         }
         let skipped = ReadFile(format, text, secret: "s", skipsPlaceholders: true)
-        #expect(skipped.values == ["s": #"{"B":"b"}"#] && skipped.warnings.contains("A: left out"))
+        #expect(skipped.values == ["s": #"{"B":"b"}"#] && skipped.skipped.hasSuffix("A because of a placeholder"))
         #expect(Set(ReadFile(format, text, isForced: true).values.values) == [value, "b"])
     }
 
-    @Test(arguments: ImportFile.Format.allCases, placeholders("warned"))
-    func `a possible placeholder is stored with a warning`(format: ImportFile.Format, value: String) {
+    @Test(arguments: ImportFile.Format.allCases, placeholders("doubted"))
+    func `a likely placeholder is in doubt`(format: ImportFile.Format, value: String) {
         let read = ReadFile(format, file(format, value))
-        #expect(Set(read.values.values) == [value, "b"] && read.warnings.contains("A: seems to have a placeholder"))
+        #expect(Set(read.values.values) == [value, "b"])
+        // A Secret may hold a whole template.
+        let isInline = !["{{", "((", "#{", "__", "@", "%"].contains { value.hasPrefix($0) }
+        #expect(read.doubts.contains("A: seems to have a placeholder") == !(format == .kubernetes && isInline))
+        #expect(Set(ReadFile(format, file(format, value), skipsPlaceholders: true).values.values) == ["b"])
     }
 
-    @Test(arguments: placeholders("stored"))
-    func `a similar value is stored without a warning`(value: String) {
-        let read = ReadFile(.yaml, file(.yaml, value))
-        #expect(read.values["A"] == value && read.warnings == "")
+    @Test(arguments: ImportFile.Format.allCases, placeholders("stored"))
+    func `a similar value is stored`(format: ImportFile.Format, value: String) {
+        let read = ReadFile(format, file(format, value))
+        #expect(Set(read.values.values) == [value, "b"] && read.doubts == "")
     }
 
     @Test func `nested placeholders are found, and skipped in place`() {
@@ -66,7 +70,7 @@ struct FileReaderTests {
         #expect(ReadFile(.yaml, yaml).error.contains("'db.url'"))
         let skipped = ReadFile(.yaml, yaml, skipsPlaceholders: true)
         #expect(skipped.values == ["db": #"{"user":"u","hosts":[null,"h"],"none":{}}"#])
-        #expect(skipped.warnings.contains("db.url, db.hosts.0, mail.p: left out"))
+        #expect(skipped.skipped == "db.url, db.hosts.0, mail.p because of a placeholder")
         #expect(ReadFile(.yaml, "a: ${B}", secret: "s", skipsPlaceholders: true).values.isEmpty)
         #expect(ReadFile(.yaml, "a:\n  ${B}: c").error.contains("placeholder"))
     }
@@ -78,6 +82,14 @@ struct FileReaderTests {
         #expect(vault.prefix == "shop/" && vault.folder == "shop/")
     }
 
+    @Test(arguments: [
+        (#"[{"key": "shop/A", "flags": 0, "value": "czNjcmV0"}]"#, "@base64d"),
+        (#"{"data": {"A": "a"}, "metadata": {"created_time": "2026-01-01T00:00:00Z", "version": 1}}"#, "Vault"),
+    ])
+    func `an encoded or wrapped export is refused with its conversion`(text: String, conversion: String) {
+        #expect(ReadFile(.json, text).error.contains(conversion))
+    }
+
     @Test func `ciphertext of Pulumi is refused`() {
         #expect(ReadFile(.yaml, "encryptionsalt: v1:a\nconfig:\n  a:b:\n    secure: v1:c:d").error.contains("Pulumi"))
         #expect(
@@ -87,23 +99,9 @@ struct FileReaderTests {
     }
 
     @Test(arguments: EnvironmentDialect.allCases.filter { $0 != .sops })
-    func `a repeated variable is named with its lines`(dialect: EnvironmentDialect) throws {
-        let reader = FileReader(fileGuard: FileGuard(path: "-", format: .env))
-        let items = try reader.environment(SecretBytes(utf8: "A=1\nB=2\nA=3\nB=2\n"), dialect: dialect).items
-        #expect(items.map { $0.fileValue?.bytes.unwipedString } == ["3", "2"])
-        #expect(reader.warnings.lines.joined().hasPrefix("Warning: A (lines 1 and 3): repeated"))
-    }
-
-    @Test func `an export predicts the refusal of a nested placeholder`() {
-        let text = SecretBytes(utf8: #"{"db": {"password": "{{ vault_p }}"}}"#)
-        #expect(ExportFile.importWarning(for: text, format: .json, dialect: nil)?.contains("--force") == true)
-    }
-
-    @Test(arguments: [("#---", "Spring"), ("!--- ", "Spring"), ("#-----", "repeated")])
-    func `a repeated property is named with its lines`(separator: String, cause: String) {
-        let read = ReadFile(.properties, "a=1\nb=2\n\(separator)\na=3\nb=2")
-        #expect(read.values == ["a": "3", "b": "2"])
-        #expect(read.warnings.hasPrefix("Warning: a (lines 1 and 4): ") && read.warnings.contains(cause))
+    func `a dialect takes the last value of a variable`(dialect: EnvironmentDialect) {
+        let read = ReadFile(.env, "A=1\nB=2\nA=3\nB=2\n", dialect: dialect)
+        #expect(read.values == ["A": "3", "B": "2"] && read.doubts == "")
     }
 
     @Test(arguments: ["a.users[0].password", "%prod.db", "%dev,test.db", "größe"])
@@ -121,26 +119,12 @@ struct FileReaderTests {
     @Test(arguments: ["\u{A0}a=b", "a\u{A0}= b", "a =\u{A0}b", "a\u{A0}b"])
     func `a no-break space around the key of a property is named`(line: String) {
         let read = ReadFile(.properties, line, secret: "s")
-        #expect((read.refusals["line 1"] ?? read.warnings).contains("no-break space"))
+        #expect((read.refusals["line 1"] ?? read.doubts).contains("no-break space"))
     }
 
-    @Test(arguments: [(#"C:\temp\new"#, "backslash"), (#"C:\data"#, "backslash"), ("b ", "ends with a space")])
-    func `a likely mistake in the value of a property is named`(value: String, cause: String) {
-        let warnings = ReadFile(.properties, file(.properties, value)).warnings
-        #expect(warnings.hasPrefix("Warning: A: ") && warnings.contains(cause))
-    }
-
-    @Test(arguments: [#"C\:\\temp"#, #"\u00e4\ "#, #"-----BEGIN A-----\nYQ\n-----END A-----\n"#])
-    func `a deliberate escape in a property gets no warning`(value: String) {
-        let read = ReadFile(.properties, file(.properties, value))
-        #expect(read.values.count == 2 && read.warnings == "")
-    }
-
-    @Test func `only a single line of a Kubernetes Secret is named for its line break`() {
-        let data = "{line: YQo=, lines: YQpiCg==, binary: /wo=, bare: YQ==}"
-        let read = ReadFile(.kubernetes, "kind: Secret\nmetadata: {name: n}\ndata: \(data)\n")
-        #expect(read.values["n/line"] == "a\n")
-        #expect(read.warnings.hasPrefix("Warning: n/line: the value ends with a line break"))
+    @Test func `a Kubernetes Secret keeps every byte`() {
+        let read = ReadFile(.kubernetes, "kind: Secret\nmetadata: {name: n}\ndata: {line: YQo=, marked: 77u/YSA=}\n")
+        #expect(read.values == ["n/line": "a\n", "n/marked": "\u{FEFF}a "] && read.doubts == "")
     }
 
     @Test func `one secret takes neither binary data nor several Kubernetes Secrets`() {
@@ -153,7 +137,8 @@ struct FileReaderTests {
     @Test func `long names of Kubernetes are not copied for each item`() throws {
         let long = String(repeating: "x", count: 100_000)
         let list = #"{"kind":"\#(long)List","items":[{},{"kind":"Secret","metadata":{"name":"n"}}]}"#
-        let skipped = try KubernetesSecrets().read(SecretBytes(utf8: list)).skipped
+        var doubts = Doubts()
+        let skipped = try KubernetesSecrets().read(SecretBytes(utf8: list), doubts: &doubts).skipped
         #expect(skipped.count == 2 && skipped.allSatisfy { $0.count < 100 })
         let keys = (0..<700).map { "k\($0): v" }.joined(separator: ", ")
         let manifest = "kind: Secret\nmetadata: {name: n}\nstringData: {\(keys)}"

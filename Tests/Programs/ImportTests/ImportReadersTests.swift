@@ -85,10 +85,11 @@ struct ImportReadersTests {
         let text =
             #"{"a/b": "c\n", "d": {"user": "\"x", "ports": [1, 2.50], "on": true, "no": null}, "n": null, "i": 5}"#
         #expect(
-            summarize(try JSONSecrets.read(secret(text), prefix: "p/")) == [
-                "p/a/b": "c\n", "p/d": #"{"user":"\"x","ports":[1,2.50],"on":true,"no":null}"#,
-                "p/n": "!is null, and no value", "p/i": "5",
-            ])
+            summarize(try FileReader(fileGuard: FileGuard(path: "-", format: .json, prefix: "p/")).json(secret(text)))
+                == [
+                    "p/a/b": "c\n", "p/d": #"{"user":"\"x","ports":[1,2.50],"on":true,"no":null}"#,
+                    "p/n": "!is null, and no value", "p/i": "5",
+                ])
     }
 
     @Test(
@@ -100,7 +101,7 @@ struct ImportReadersTests {
         ])
     func notJSON(text: String, reason: String) {
         do throws(InvalidValue) {
-            _ = try JSONSecrets.read(secret(text))
+            _ = try JSONSecrets.readObject(secret(text))
             Issue.record("it was read")
         } catch { #expect(error.reason.contains(reason)) }
     }

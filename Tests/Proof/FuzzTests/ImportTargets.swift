@@ -1,3 +1,4 @@
+import CommandLine
 import Crypto
 
 @testable import Import
@@ -18,16 +19,18 @@ extension FuzzTarget {
         let decoded = try? TextEncoding.decode(content)
         guard let text = decoded ?? PropertiesReader.utf8(fromLatin1: content) else { return false }
         precondition(text.isUTF8, "the conversion must yield UTF-8")
-        return (try? PropertiesReader.read(text)) != nil
+        var doubts = Doubts()
+        return (try? PropertiesReader.read(text, doubts: &doubts)) != nil
     }
 
     static let yamlSecrets = FuzzTarget("yaml-secrets", texts: [yamlText]) { input in
         let reader = FileReader(fileGuard: FileGuard(path: "-", format: .yaml), skipsPlaceholders: true)
-        return (try? reader.yaml(SecretBytes(copying: input.span.bytes), keepsTypes: true))?.isEmpty == false
+        return (try? reader.yaml(SecretBytes(copying: input.span.bytes)))?.isEmpty == false
     }
 
     static let kubernetesSecrets = FuzzTarget("kubernetes-secrets", texts: manifests) { input in
-        (try? KubernetesSecrets().read(SecretBytes(copying: input.span.bytes))) != nil
+        var doubts = Doubts()
+        return (try? KubernetesSecrets().read(SecretBytes(copying: input.span.bytes), doubts: &doubts)) != nil
     }
 
     /// Counts an input as accepted if some guard recognises it.
@@ -42,7 +45,7 @@ extension FuzzTarget {
         let entries = EnvironmentReader.read(text)
         let refusing = ImportFile.Format.allCases.filter { format in
             let fileGuard = FileGuard(path: "-", format: format)
-            _ = try? fileGuard.checkIsNotProperties(text, entries: entries)
+            try? fileGuard.checkIsNotProperties(text, entries: entries)
             try? fileGuard.checkReferences(in: entries.map { ImportItem($0, prefix: "", allowsEncrypted: true) })
             return (try? fileGuard.checkFormat(of: text)) == nil
         }

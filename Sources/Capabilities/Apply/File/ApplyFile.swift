@@ -50,7 +50,7 @@ extension ApplyFile {
     }
 
     private static func parse(_ text: String, path: String) throws -> YAMLValue? {
-        do { return try YAMLReader.read(text, path: path, refusesHiddenText: true) } catch {
+        do { return try YAMLReader.read(text, path: path) } catch {
             guard [": *", "- *", ", *", "[*"].contains(where: { text.contains($0) }) else { throw error }
             throw CommandFailure("\(error)\nA pattern that begins with * needs quotes: read: '*'")
         }

@@ -34,7 +34,7 @@ package struct ProjectFile {
     package init(text: String, path: String) throws(CommandFailure) {
         self.path = path
         self.text = text
-        let root = try YAMLReader.read(text, path: path, refusesHiddenText: true)
+        let root = try YAMLReader.read(text, path: path)
         let entries = try entries(of: root)
         sharedOptions = try options(in: entries, otherKeys: ["default", "environments", "env"])
         sharedVariables = try variables(in: entries)

@@ -13,17 +13,8 @@ struct EnvironmentReader {
         var name: String?
         let line: Int
         var value: Result<SecretBytes, InvalidValue>
-        var referenceAdvice: String?
-        /// The last line that gives the variable another value.
-        var reassignmentLine: Int?
-
-        /// A warning for an accepted value that may not be what was meant. It does not name the referenced variable,
-        /// because that name is part of the value.
-        var warning: String? {
-            guard let referenceAdvice, let name, case .success = value else { return nil }
-            return
-                "\(name) has a reference to an earlier variable, which was kept as text; to fill it in, \(referenceAdvice)"
-        }
+        /// See ``EnvironmentStatement/doubt``.
+        var doubt: String?
     }
 
     private static let continuationError = InvalidValue(
@@ -154,7 +145,7 @@ struct EnvironmentReader {
         entries.append(
             Entry(
                 name: statement.name, line: line, value: statement.value,
-                referenceAdvice: statement.referenceAdvice))
+                doubt: statement.doubt))
         if isFragment || (statement.hasBrokenQuotes && ambiguousStart == nil) { ambiguousStart = entries.count }
         previousStatement = statement
     }
@@ -246,9 +237,8 @@ struct EnvironmentReader {
                 continue
             }
             let isSame = Self.areSame(merged[index].value, entry.value)
-            if !isSame { merged[index].reassignmentLine = entry.line }
             merged[index].value = lastValueWins || isSame ? entry.value : .failure(duplicateError)
-            if !isSame || entry.referenceAdvice != nil { merged[index].referenceAdvice = entry.referenceAdvice }
+            if !isSame || entry.doubt != nil { merged[index].doubt = entry.doubt }
         }
         return merged
     }

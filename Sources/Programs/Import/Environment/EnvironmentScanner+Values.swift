@@ -40,7 +40,7 @@ extension EnvironmentScanner {
         }
         decode(text, quote: nil)
         return EnvironmentStatement(
-            value: valueBuilder.finish(), trailingText: text, referenceAdvice: referenceAdvice(for: text))
+            value: valueBuilder.finish(), trailingText: text, doubt: referenceDoubt(for: text))
     }
 
     private mutating func takeRawValue() -> EnvironmentStatement {
@@ -48,8 +48,7 @@ extension EnvironmentScanner {
         let text = line.dropLast(line.ends(with: "\r") ? 1 : 0)
         if text.occurrences(of: "\r") > 0 { valueBuilder.refuse(Self.carriageReturnReason) }
         valueBuilder.append(contentsOf: text)
-        return EnvironmentStatement(
-            value: valueBuilder.finish(), trailingText: text, referenceAdvice: referenceAdvice(for: text))
+        return EnvironmentStatement(value: valueBuilder.finish(), trailingText: text)
     }
 
     /// Parses a sops value, which has no quoting and no comments.
@@ -60,8 +59,7 @@ extension EnvironmentScanner {
         while let character = text.next() {
             valueBuilder.append(character == "\\" && text.take("n") ? "\n" : character)
         }
-        return EnvironmentStatement(
-            value: valueBuilder.finish(), trailingText: line, referenceAdvice: referenceAdvice(for: line))
+        return EnvironmentStatement(value: valueBuilder.finish(), trailingText: line)
     }
 
     private func closingPosition(of quote: Unicode.Scalar) -> Int? {
@@ -92,7 +90,7 @@ extension EnvironmentScanner {
         if dialect == nil, quote == "\"", text.occurrences(of: "`") > 1 { refuseAmbiguity("has backticks") }
         decode(text, quote: quote)
         return EnvironmentStatement(
-            value: valueBuilder.finish(), referenceAdvice: referenceAdvice(for: text, isSingleQuoted: quote == "'"))
+            value: valueBuilder.finish(), doubt: referenceDoubt(for: text, isSingleQuoted: quote == "'"))
     }
 
     private func commentPosition(in line: TextSlice) -> Int? {

@@ -11,8 +11,9 @@ struct EnvironmentStatement {
     var trailingText: TextSlice?
     /// Whether the quotation marks are unbalanced, so that the following lines may belong to this statement.
     var hasBrokenQuotes = false
-    /// How to fill in a reference to an earlier variable that was kept as text. Nil if there is none.
-    var referenceAdvice: String?
+    /// Why the value may not be what was meant, and what to do. It does not name a referenced variable, because that
+    /// name is part of the value.
+    var doubt: String?
 
     static func invalidLine(_ line: TextSlice) -> EnvironmentStatement {
         let reason = "is not NAME=VALUE, with a name of letters, digits, '_', '-' and '.'"
@@ -74,17 +75,43 @@ struct EnvironmentScanner {
         valueBuilder.variables[name] = try? statement.value.get()
     }
 
-    /// Returns the ``EnvironmentStatement/referenceAdvice`` for a value.
+    /// Returns the ``EnvironmentStatement/doubt`` for a value with a reference that stays text.
     ///
-    /// A dialect that expands nothing does not rule out a reference, since frameworks such as Next.js expand later.
-    func referenceAdvice(for raw: TextSlice, isSingleQuoted: Bool = false) -> String? {
+    /// Node.js expands nothing, but that does not rule out a reference, since frameworks such as Next.js expand later.
+    func referenceDoubt(for raw: TextSlice, isSingleQuoted: Bool = false) -> String? {
+        guard dialect == nil || dialect == .node else { return nil }
         // Single quotes are the usual way to protect a password's `$`, so only `${NAME}` counts in them.
-        guard hasVariableReference(raw, requiresBraces: isSingleQuoted) else { return nil }
-        switch dialect {
-        case .shell, .compose, .pythonDotenv: return nil
-        case .sops, .raw: return "write the value itself"
-        case nil, .node: return (isSingleQuoted ? "use double quotes, and " : "") + "give --dialect shell or compose"
+        if hasVariableReference(raw, requiresBraces: isSingleQuoted) {
+            let fillIn = "give --dialect compose or shell to fill it in"
+            let advice =
+                isSingleQuoted
+                ? "use double quotes, and \(fillIn)" : "\(fillIn), or put the value in single quotes to keep the text"
+            return "refers to an earlier variable, which only some tools fill in; " + advice
         }
+        guard dialect == nil, !isSingleQuoted, Self.hasOutsideReference(raw) else { return nil }
+        return "has a $NAME, which only some tools fill in; "
+            + "write the value itself, or put it in single quotes to keep the text"
+    }
+
+    /// Whether a word of the text is `$` and a name that is hardly part of a password or a hash: `$DB_HOST`, `$HOME`.
+    private static func hasOutsideReference(_ raw: TextSlice) -> Bool {
+        let separators = " @:/=,;"
+        var text = TextCursor(raw)
+        var startsWord = true
+        while let character = text.next() {
+            defer { startsWord = character.isOne(of: separators) }
+            guard character == "$", startsWord else { continue }
+            let name = text.take(while: \.isIdentifierCharacter)
+            guard text.peek?.isOne(of: separators + ".?&-") != false else { continue }
+            if ["HOME", "PATH", "PWD", "USER"].contains(where: { name.elementsEqual($0.utf8) }) { return true }
+            let parts = name.split(separator: UInt8(ascii: "_"), omittingEmptySubsequences: false)
+            if parts.count > 1, parts[0].count > 1, !parts.contains(where: \.isEmpty), name.isIdentifier,
+                !name.characters.contains(where: \.isASCIILowercase)
+            {
+                return true
+            }
+        }
+        return false
     }
 
     /// Whether the text contains `$NAME` or `${NAME` for a variable that an earlier line assigns.

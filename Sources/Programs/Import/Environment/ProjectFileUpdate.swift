@@ -7,8 +7,6 @@ internal import SecretReader
 ///
 /// It only inserts lines, so that comments and layout stay.
 struct ProjectFileUpdate {
-    /// With these, a program gets the variables as the `.env` file had them, and the user's own variables win.
-    private static let options = RunOptions(names: .keep, connectionVariables: .drop)
     private static let envHeading = "env: # these win over secrets of the same name, unless they are empty"
     /// The only environments that become the default, since any other name may stand for production.
     private static let developmentNames = ["dev", "development", "local"]
@@ -30,15 +28,14 @@ struct ProjectFileUpdate {
     var warnings: [String] {
         let variables = file.environments.first { $0.name == environment }?.variables ?? []
         let mapped = Set(variables.map(\.name))
-        let warnings = ImportWarnings()
-        for name in emptyVariables where !mapped.contains(name) {
-            let remedy =
-                Self.canMap(name)
-                ? "add NAME: \"\" under 'env' in \(ProjectFile.name)" : "write NAME= before 'conclave run'"
-            warnings.add(
-                "left out, since a secret cannot be empty; if the program needs an empty variable, \(remedy)", at: name)
+        let missing = emptyVariables.filter { !mapped.contains($0) }
+        return [
+            (missing.filter(Self.canMap), "add NAME: \"\" under 'env' in \(ProjectFile.name)"),
+            (missing.filter { !Self.canMap($0) }, "write NAME= before 'conclave run'"),
+        ].filter { !$0.0.isEmpty }.map { names, remedy in
+            "\(names.listed(atMost: Doubts.placesMax)): left out, since a secret cannot be empty; "
+                + "if the program needs an empty variable, \(remedy)."
         }
-        return warnings.lines
     }
 
     /// - Parameter emptyVariables: Become literals of a new environment. An existing environment stays as its author
@@ -61,8 +58,8 @@ struct ProjectFileUpdate {
         let isDefault = existing?.defaultName == nil && Self.developmentNames.contains(name)
         let defaultLines = isDefault ? ["default: \(name)"] : []
         // Options that the file already shares are its author's choice.
-        let shared = existing?.sharedOptions ?? Self.options
-        let ownOptions = shared.withDefaults(Self.options).yamlLines.filter { !shared.yamlLines.contains($0) }
+        let shared = existing?.sharedOptions ?? RunLine.options
+        let ownOptions = shared.withDefaults(RunLine.options).yamlLines.filter { !shared.yamlLines.contains($0) }
         let sharedNames = Set(existing?.sharedVariables.map(\.name) ?? [])
         let literals = emptyVariables.filter { Self.canMap($0) && !sharedNames.contains($0) }
         let envLines = literals.isEmpty ? [] : [Self.envHeading] + literals.map { "  \(Self.scalar($0)): \"\"" }

@@ -29,11 +29,10 @@ extension ImportCommands {
         }
 
         func run() async throws {
-            let (items, skipped) = try file.read(as: .kubernetes) { reader, text throws(InvalidValue) in
+            let content = try file.read(as: .kubernetes) { reader, text throws(InvalidValue) in
                 try reader.kubernetes(text, includesNamespace: includeNamespace)
             }
-            for object in skipped { FileHandles.printToStandardError("Skipped " + object.asOneLine + ".") }
-            try await target.importAll(items, of: file)
+            try await target.importAll(content, isForced: file.force)
         }
     }
 
@@ -49,10 +48,10 @@ extension ImportCommands {
         @OptionGroup var target: TargetOptions
 
         func run() async throws {
-            let items = try file.read(as: .properties) { reader, text throws(InvalidValue) in
+            let content = try file.read(as: .properties) { reader, text throws(InvalidValue) in
                 try reader.properties(text)
             }
-            try await target.importAll(items, of: file)
+            try await target.importAll(content, isForced: file.force)
         }
     }
 
@@ -61,22 +60,20 @@ extension ImportCommands {
             commandName: "yaml", abstract: "Import each member of a YAML mapping as a secret.",
             discussion: """
                 A value is stored as the text that was written. A nested mapping or list is stored as JSON, in which \
-                numbers and booleans are strings, unless they have a tag such as !!int or you give --keep-types.
+                unquoted numbers, true and false keep their types.
 
                 Example:
                   conclave import yaml secrets.yaml --prefix dev/shop/ --dry-run
                 """)
 
         @OptionGroup var file: FileOptions
-        @Flag(help: "Store unquoted numbers, true and false with their JSON types.")
-        var keepTypes = false
         @OptionGroup var target: TargetOptions
 
         func run() async throws {
-            let items = try file.read(as: .yaml) { reader, text throws(InvalidValue) in
-                try reader.yaml(text, keepsTypes: keepTypes)
+            let content = try file.read(as: .yaml) { reader, text throws(InvalidValue) in
+                try reader.yaml(text)
             }
-            try await target.importAll(items, of: file)
+            try await target.importAll(content, isForced: file.force)
         }
     }
 }

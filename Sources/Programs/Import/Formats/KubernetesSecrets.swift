@@ -25,18 +25,19 @@ struct KubernetesSecrets {
     var allowsEncrypted = false
     /// Whether to import Secrets of ``internalTypes``, and to skip ``indirectKinds`` rather than refuse the file.
     var isForced = false
-    var warnings: ImportWarnings?
 
     /// - Returns: The secrets, and a description of each object that was left out.
     /// - Throws: ``InvalidValue`` if the file as a whole is unusable.
-    func read(_ text: SecretBytes) throws(InvalidValue) -> (items: [ImportItem], skipped: [String]) {
+    func read(_ text: SecretBytes, doubts: inout Doubts) throws(InvalidValue) -> (
+        items: [ImportItem], skipped: [String]
+    ) {
         var items: [ImportItem] = []
         var skipped: [String] = []
         var folders: Set<String> = []
         var namespaces: Set<String> = []
         var hasSecret = false
         var nameBytes = 0
-        let documents = try SecretDocuments(importedFields: ["data", "stringData"], warnings: warnings).read(text)
+        let documents = try SecretDocuments(importedFields: ["data", "stringData"]).read(text, doubts: &doubts)
         for (kind, object) in documents.flatMap({ Self.objects(in: $0, impliedKind: nil) }) {
             guard let kind else {
                 throw InvalidValue(
@@ -119,27 +120,12 @@ struct KubernetesSecrets {
         let plain = try members("stringData")
         let replaced = Set(plain.map(\.name))
         let encoded = try members("data").filter { !replaced.contains($0.name) }
-        for key in try members("data") where replaced.contains(key.name) {
-            warnings?.add("in both data and stringData; the value of stringData is stored", at: folder + key.name)
-        }
         nameBytes += folder.utf8.count * (plain.count + encoded.count)
         guard nameBytes <= Self.nameBytesMax else {
             throw InvalidValue("has more than \(Self.nameBytesMax) bytes of names; import it in parts")
         }
-        let items =
-            encoded.map { ImportItem(name: folder + $0.name, value: value($0.value, isEncoded: true)) }
+        return encoded.map { ImportItem(name: folder + $0.name, value: value($0.value, isEncoded: true)) }
             + plain.map { ImportItem(name: folder + $0.name, value: value($0.value, isEncoded: false)) }
-        for item in items where item.fileValue.map(Self.isOneLineWithLineBreak) == true {
-            warnings?.add(
-                "the value ends with a line break, which is stored too; "
-                    + "to leave it out, use printf %s instead of echo, or |- instead of | in stringData", at: item.name)
-        }
-        return items
-    }
-
-    /// A text of several lines, such as a PEM file, normally ends with a line break.
-    private static func isOneLineWithLineBreak(_ value: FetchedSecretValue) -> Bool {
-        value.isText && value.bytes.withUnsafeBytes { $0.firstIndex(of: UInt8(ascii: "\n")) == $0.count - 1 }
     }
 
     private func value(_ json: JSONValue, isEncoded: Bool) -> Result<FetchedSecretValue, InvalidValue> {

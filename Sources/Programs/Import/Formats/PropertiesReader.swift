@@ -14,18 +14,18 @@ struct PropertiesReader {
     /// Wiped memory for one logical line. Unescaping happens in place, since it never lengthens the text.
     private let buffer: UnsafeMutableRawBufferPointer
     private let keysAreMembers: Bool
-    private let warnings: ImportWarnings?
+    private var doubts: Doubts
     private var lineNumber = 1
     /// The line of the last `#---`, with which Spring separates the documents of its profiles.
     private var separatorLine = 0
 
     private init(
-        cursor: TextCursor, buffer: UnsafeMutableRawBufferPointer, keysAreMembers: Bool, warnings: ImportWarnings?
+        cursor: TextCursor, buffer: UnsafeMutableRawBufferPointer, keysAreMembers: Bool, doubts: Doubts
     ) {
         self.cursor = cursor
         self.buffer = buffer
         self.keysAreMembers = keysAreMembers
-        self.warnings = warnings
+        self.doubts = doubts
     }
 
     /// - Parameter text: UTF-8.
@@ -33,7 +33,7 @@ struct PropertiesReader {
     /// - Returns: One item per key, with the key's last value.
     static func read(
         _ text: SecretBytes, prefix: String = "", allowsEncrypted: Bool = false, keysAreMembers: Bool = false,
-        warnings: ImportWarnings? = nil
+        doubts: inout Doubts
     ) throws(InvalidValue)
         -> [ImportItem]
     {
@@ -41,10 +41,11 @@ struct PropertiesReader {
         _ = SecretBytes(count: text.count) { buffer in
             text.withUnsafeBytes { bytes in
                 var reader = PropertiesReader(
-                    cursor: TextCursor(bytes[...]), buffer: buffer, keysAreMembers: keysAreMembers, warnings: warnings)
+                    cursor: TextCursor(bytes[...]), buffer: buffer, keysAreMembers: keysAreMembers, doubts: doubts)
                 result = Result { () throws(InvalidValue) in
                     try reader.readAll(prefix: prefix, allowsEncrypted: allowsEncrypted)
                 }
+                doubts = reader.doubts
             }
         }
         return try result.get()
@@ -67,6 +68,7 @@ struct PropertiesReader {
     private mutating func readAll(prefix: String, allowsEncrypted: Bool) throws(InvalidValue) -> [ImportItem] {
         var items: [ImportItem] = []
         var seen: [String: (index: Int, line: Int)] = [:]
+        var overridden: [String] = []
         while let (line, number) = takeLogicalLine() {
             guard items.count < Self.propertyCountMax else {
                 throw InvalidValue("has more than \(Self.propertyCountMax) properties; import it in parts")
@@ -77,8 +79,8 @@ struct PropertiesReader {
                     #"has a PEM text in line \#(number) of which Java reads only the start; end its lines with \n\"#)
             }
             let mayBeFragment = (rawValue.isEmpty && !hasSeparator) || UnquotedLines.isEndOfBase64(line, after: nil)
-            let valueWarnings = Self.valueWarnings(for: rawValue)
             let name = String(decoding: try unescape(rawKey, line: number), as: UTF8.self)
+            let doubt = Self.doubt(about: rawValue, of: name)
             let value = try unescape(rawValue, line: number)
             if let reason = keyError(
                 name, hasSeparator: hasSeparator, mayBeFragment: mayBeFragment && seen[name] == nil)
@@ -86,12 +88,14 @@ struct PropertiesReader {
                 items.append(ImportItem(name: "line \(number)", value: .failure(InvalidValue(reason))))
                 continue
             }
-            for warning in valueWarnings { warnings?.add(warning, at: name) }
+            if let doubt { doubts.add(doubt, at: "\(name) (line \(number))") }
             let error = allowsEncrypted ? nil : EncryptedText.encryptionError(forValue: value)
             let fetched = FetchedSecretValue(isText: true, bytes: SecretBytes(copying: value))
             let item = ImportItem(name: prefix + name, value: error.map { .failure($0) } ?? .success(fetched))
             if let (index, earlierLine) = seen[name] {
-                if items[index].fileValue != item.fileValue { warnOfRepeatedKey(name, lines: (earlierLine, number)) }
+                if earlierLine < separatorLine, items[index].fileValue != item.fileValue {
+                    overridden.append("\(name) (lines \(earlierLine) and \(number))")
+                }
                 items[index] = item
                 seen[name] = (index, number)
             } else {
@@ -99,29 +103,35 @@ struct PropertiesReader {
                 items.append(item)
             }
         }
+        // Where no document has a condition, Spring too takes the last value.
+        if seen.keys.contains(where: { $0.hasPrefix("spring.config.activate.") || $0 == "spring.profiles" }) {
+            for place in overridden {
+                doubts.add(
+                    "differs between Spring's profiles, and the last value would be stored; "
+                        + "keep only the values of the profile that you want", at: place)
+            }
+        }
         return items
     }
 
-    /// Names what the author of a value probably did not mean.
+    /// Names what the author of a value can hardly have meant, although Java reads it the same way.
     ///
     /// - Parameter raw: The value before it is unescaped.
-    private static func valueWarnings(for raw: TextSlice) -> [String] {
+    private static func doubt(about raw: TextSlice, of key: String) -> String? {
+        if raw.begins(with: "\u{A0}") { return "begins with a no-break space; replace it with a space" }
+        let backslashDoubt = #"has a backslash that Java reads as an escape; to store a backslash, write \\"#
+        // In a path like C:\temp, even a valid escape is a mistake.
+        if [#":\t"#, #":\n"#, #":\r"#, #":\f"#].contains(where: raw.dropFirst().begins) { return backslashDoubt }
         var text = TextCursor(raw)
-        var hasEscapedLetter = false
         var endsWithBlank = false
         while let character = text.next() {
             endsWithBlank = character.isSpaceOrTab
-            guard character == "\\", let escaped = text.next(), escaped != "u" else { continue }
-            if Character(escaped).isLetter || Character(escaped).isNumber { hasEscapedLetter = true }
+            guard character == "\\", let escaped = text.next() else { continue }
+            if escaped.isIdentifierCharacter, !escaped.isOne(of: "tnrfu_") { return backslashDoubt }
         }
-        var causes: [String] = []
-        if raw.begins(with: "\u{A0}") { causes.append("the value begins with a no-break space, which is stored too") }
-        if endsWithBlank { causes.append("the value ends with a space or a tab, which is stored too") }
-        // A PEM text needs its `\n`.
-        if hasEscapedLetter, raw.position(of: "-----BEGIN ") == nil {
-            causes.append(#"a backslash is read as an escape, like \t for a tab; to store a backslash, write \\"#)
-        }
-        return causes
+        // Many files have blanks at the ends of lines, which matter little except in a credential.
+        return endsWithBlank && key.namesCredential
+            ? "ends with a space or a tab; delete it, or write a backslash before it" : nil
     }
 
     private func keyError(_ key: String, hasSeparator: Bool, mayBeFragment: Bool) -> String? {
@@ -136,15 +146,6 @@ struct PropertiesReader {
         }
         return keysAreMembers
             ? nil : "has a key that cannot be the name of a secret; --secret NAME stores it as a member"
-    }
-
-    private func warnOfRepeatedKey(_ key: String, lines: (earlier: Int, later: Int)) {
-        warnings?.add(
-            lines.earlier < separatorLine
-                ? "differs between Spring's documents, and the last value is stored whatever its profile; "
-                    + "remove the documents of the other profiles"
-                : "repeated with another value, and the last one is stored; keep the one that is right",
-            at: "\(key) (lines \(lines.earlier) and \(lines.later))")
     }
 
     /// Skips comments and blank lines, and joins the lines that end in an odd number of backslashes.

@@ -5,29 +5,26 @@ internal import JSON
 
 /// Reads a YAML or JSON file of secrets into one representation, so that the same code imports and checks both.
 ///
-/// By default, a YAML scalar becomes the text that was written, unless it is an unquoted null.
+/// A YAML scalar becomes the text that was written, unless it is an unquoted null, or has a type inside JSON.
 struct SecretDocuments {
     /// The depth from which scalars are stored inside JSON, and so can have a type. The root's members have depth 1.
     var jsonDepth = Int.max
-    /// Whether numbers and booleans keep their types even without a tag.
-    var keepsTypes = false
     /// The keys below which values are imported; nil for the whole document.
     var importedFields: [String]?
-    var warnings: ImportWarnings?
 
     /// - Returns: The documents that are not empty, with aliases and merge keys expanded.
-    func read(_ text: SecretBytes) throws(InvalidValue) -> [JSONValue] {
+    func read(_ text: SecretBytes, doubts: inout Doubts) throws(InvalidValue) -> [JSONValue] {
         // JSON goes first, because libyaml refuses some of it, such as escaped surrogate pairs.
         if let root = try? JSONSecrets.parse(text) { return [root] }
         return try YAMLReader.readSecretDocuments(text).filter { !$0.isNull }.map { root throws(InvalidValue) in
-            if let warnings { YAMLSyntaxCheck.check(root, below: importedFields, warnings: warnings) }
+            YAMLSyntaxCheck.check(root, below: importedFields, doubts: &doubts)
             return try convert(root, path: [])
         }
     }
 
     /// Reads a file of one mapping, in which each member is a secret.
-    func readMapping(_ text: SecretBytes) throws(InvalidValue) -> [JSONMember] {
-        let documents = try read(text)
+    func readMapping(_ text: SecretBytes, doubts: inout Doubts) throws(InvalidValue) -> [JSONMember] {
+        let documents = try read(text, doubts: &doubts)
         guard documents.count <= 1 else {
             throw InvalidValue("has \(documents.count) YAML documents; import each by itself, with its own --prefix")
         }
@@ -42,7 +39,7 @@ struct SecretDocuments {
         case .scalar(let scalar):
             if scalar.tag == nil ? value.isNull : scalar.standardTag == "null" { return .null }
             let isInJSON = path.count >= jsonDepth
-            if isInJSON, let typed = typedValue(of: scalar, path: path) { return typed }
+            if isInJSON, let typed = scalar.typedValue { return typed }
             return .secret(try bytes(of: scalar, mayBeBinary: path.count == 1 && !isInJSON))
         case .sequence(let items):
             return .array(
@@ -52,24 +49,6 @@ struct SecretDocuments {
         case .mapping(let pairs):
             return .object(try members(of: pairs, path: path))
         }
-    }
-
-    /// - Returns: Nil if the scalar stays text.
-    private func typedValue(of scalar: YAMLValue.Scalar, path: [String]) -> JSONValue? {
-        switch scalar.resolvedType {
-        case .typed(let value) where keepsTypes || scalar.tag != nil:
-            return value
-        case .typed:
-            warnings?.add(
-                "a number or boolean is stored as text; give --keep-types to keep its type, or put it in quotes",
-                at: path.dottedPath)
-        case .ambiguous:
-            warnings?.add(
-                "stored as text even with --keep-types, since its type or value is ambiguous; "
-                    + "write true, false or a decimal number, or put it in quotes", at: path.dottedPath)
-        case .text: break
-        }
-        return nil
     }
 
     private func members(of pairs: [(key: YAMLValue, value: YAMLValue)], path: [String]) throws(InvalidValue)

@@ -4,14 +4,6 @@ internal import JSON
 
 /// Finds the JSON type of a YAML scalar.
 extension YAMLValue.Scalar {
-    enum ResolvedType {
-        case text
-        /// A number or boolean on which YAML 1.1 and 1.2 agree.
-        case typed(JSONValue)
-        /// Only some parsers read a number or boolean, or JSON cannot hold it: `no`, `010`, `1_000`, `.inf`.
-        case ambiguous
-    }
-
     static let standardTagPrefix = "tag:yaml.org,2002:"
 
     /// The name after `!!`.
@@ -19,42 +11,28 @@ extension YAMLValue.Scalar {
         tag.flatMap { $0.hasPrefix(Self.standardTagPrefix) ? $0.dropFirst(Self.standardTagPrefix.count) : nil }
     }
 
-    var resolvedType: ResolvedType {
+    /// The number or boolean that a tag asks for, or on which YAML 1.1 and 1.2 agree. Nil for text, and for what only
+    /// some parsers convert or JSON cannot hold: `no`, `010`, `1_000`, `.inf`. That stays as it was written.
+    var typedValue: JSONValue? {
         bytes.withUnsafeBytes { bytes in
             let text = bytes[...]
             switch standardTag {
-            case "bool":
-                return (Self.boolean(text) ?? Self.legacyBoolean(text)).map { .typed(.bool($0)) } ?? .ambiguous
-            case "int", "float":
-                return (Self.number(self.bytes) ?? respelledNumber).map { .typed($0) } ?? .ambiguous
-            default:
-                return tag == nil && isPlain ? implicitType(of: text) : .text
+            case "bool": return (Self.boolean(text) ?? Self.legacyBoolean(text)).map(JSONValue.bool)
+            case "int", "float": return Self.number(self.bytes) ?? respelledNumber
+            default: return tag == nil && isPlain ? implicitValue(of: text) : nil
             }
         }
     }
 
-    private func implicitType(of text: TextSlice) -> ResolvedType {
-        if let boolean = Self.boolean(text) { return .typed(.bool(boolean)) }
-        if Self.legacyBoolean(text) != nil { return .ambiguous }
-        let unsigned = text.dropFirst(text.begins(with: "-") || text.begins(with: "+") ? 1 : 0)
-        if unsigned.isOne(of: ".inf", ".Inf", ".INF", ".nan", ".NaN", ".NAN") { return .ambiguous }
-        if unsigned.begins(with: "0x") || unsigned.begins(with: "0o") {
-            return unsigned.characters.dropFirst(2).allSatisfy { Character($0).isHexDigit } ? .ambiguous : .text
-        }
-        var cursor = TextCursor(unsigned)
-        let mantissa = cursor.take(while: { $0.isASCIIDigit || $0.isOne(of: "._") })
-        let dotCount = mantissa.occurrences(of: ".")
+    private func implicitValue(of text: TextSlice) -> JSONValue? {
+        if let boolean = Self.boolean(text) { return .bool(boolean) }
+        guard text.characters.allSatisfy({ $0.isASCIIDigit || $0.isOne(of: "+-.eE") }) else { return nil }
         // YAML 1.1 takes an exponent only with a dot and a sign.
-        var isPortable = true
-        if cursor.take("e") || cursor.take("E") {
-            isPortable = (cursor.take("+") || cursor.take("-")) && dotCount == 1
-            guard !cursor.take(while: \.isASCIIDigit).isEmpty else { return .text }
+        if let exponent = text.position(of: "e") ?? text.position(of: "E") {
+            let isSigned = text[(exponent + 1)...].characters.first?.isOne(of: "+-") == true
+            guard isSigned, text.occurrences(of: ".") == 1 else { return nil }
         }
-        guard cursor.peek == nil, dotCount <= 1, mantissa.characters.contains(where: \.isASCIIDigit) else {
-            return .text
-        }
-        guard isPortable, let number = Self.number(bytes) else { return .ambiguous }
-        return .typed(number)
+        return Self.number(bytes)
     }
 
     /// A tagged number in a spelling that JSON lacks. `010` is not converted: it is 8 in YAML 1.1, and 10 in 1.2.

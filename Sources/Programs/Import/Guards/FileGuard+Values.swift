@@ -20,7 +20,7 @@ extension FileGuard {
     {
         let skipAdvice = ", or leave such values out with --skip-placeholders"
         switch placeholder {
-        case .possible:
+        case .likely, .possible:
             return nil
         case .variable(let syntax):
             return refusal(
@@ -45,17 +45,13 @@ extension FileGuard {
     }
 
     /// Refuses a `.env` file that seems to be Java properties, if Java reads one of its values differently. A file
-    /// whose name says `.env` only gets warnings.
-    ///
-    /// - Returns: A warning for each value that is more likely followed by a comment than cut short.
-    func checkIsNotProperties(_ text: SecretBytes, entries: [EnvironmentReader.Entry]) throws(InvalidValue) -> [String]
-    {
+    /// whose name says `.env` is taken at its word.
+    func checkIsNotProperties(_ text: SecretBytes, entries: [EnvironmentReader.Entry]) throws(InvalidValue) {
+        let isNamedProperties = hasExtension("properties")
+        guard isNamedProperties || !isNamedEnv else { return }
         let values = Dictionary(
             entries.compactMap { entry in (try? entry.value.get()).map { (entry.line, $0) } },
             uniquingKeysWith: { first, _ in first })
-        let isNamedProperties = hasExtension("properties")
-        let refuses = isNamedProperties || !isNamedEnv
-        var warnings: [String] = []
         var misreadLine: Int?
         text.withUnsafeBytes { bytes in
             for (number, line) in zip(1..., bytes[...].lines) where misreadLine == nil {
@@ -66,21 +62,8 @@ extension FileGuard {
                     misreadLine = number
                 }
                 guard isUnquoted, !name.isIdentifier else { continue }
-                if Self.hasJavaEscapes(raw.prefix(stored.count)) {
-                    if refuses {
-                        misreadLine = number
-                    } else {
-                        warnings.append(
-                            "\(String(decoding: name, as: UTF8.self)) has backslashes; if the file is Java "
-                                + "properties, where they are escapes, use 'conclave import properties'")
-                    }
-                }
-                guard !rest.isEmpty else { continue }
-                if rest.begins(with: "# ") || !refuses {
-                    warnings.append(
-                        "\(String(decoding: name, as: UTF8.self)) ends before ' #'; if the file is Java properties, "
-                            + "which have no such comments, use 'conclave import properties'")
-                } else {
+                // A `#` before a space more likely begins a comment than the rest of a value.
+                if Self.hasJavaEscapes(raw.prefix(stored.count)) || !(rest.isEmpty || rest.begins(with: "# ")) {
                     misreadLine = number
                 }
             }
@@ -88,7 +71,6 @@ extension FileGuard {
         if let misreadLine {
             throw wrongSubcommand("Java properties, which give line \(misreadLine) another value", use: .properties)
         }
-        return warnings
     }
 
     /// Whether the value has backslashes, and all are escapes that `Properties.store` writes. `C:\temp` has none.

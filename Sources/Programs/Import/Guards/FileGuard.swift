@@ -8,7 +8,8 @@ struct FileGuard {
     /// `-` for standard input.
     let path: String
     let format: ImportFile.Format
-    var prefix = ""
+    /// The value of `--prefix`.
+    var prefix: String?
     var allowsEncrypted = false
     /// The value of `--secret`.
     var secret: String?
@@ -21,7 +22,7 @@ struct FileGuard {
     func importCommand(_ format: ImportFile.Format, from source: String) -> String {
         var options = connectionOptions
         if let secret { options += ["--secret", secret] }
-        if !prefix.isEmpty { options += ["--prefix", prefix] }
+        if let prefix { options += ["--prefix", prefix] }
         return (["conclave import", format.rawValue, source] + options.map(\.asShellWord) + ["--dry-run"])
             .joined(separator: " ")
     }
@@ -47,7 +48,9 @@ struct FileGuard {
             if format == .env || format == .properties { throw wrongSubcommand("JSON", use: .json) }
             return
         }
-        let documents = (try? SecretDocuments().read(text)) ?? []
+        // Only the subcommand knows whether the text is meant as YAML, so it collects the doubts.
+        var doubts = Doubts()
+        let documents = (try? SecretDocuments().read(text, doubts: &doubts)) ?? []
         try checkDocuments(documents, isJSON: false)
         if let error = text.withUnsafeBytes({ lineFormatError(in: $0[...], yaml: documents.first) }) { throw error }
     }

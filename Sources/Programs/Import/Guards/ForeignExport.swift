@@ -105,6 +105,17 @@ struct ForeignExport {
             return ForeignExport(
                 description: "a response of Vault", advice: "copy its secrets with 'conclave import vault'")
         }
+        if root.has("data"), root["metadata"]?.has("created_time", "version") == true {
+            return ForeignExport(description: "the data and metadata of a secret of Vault", filter: ".data")
+        }
+        if elements.allHave("key", "flags", "value") {
+            // Consul lists folders as keys. jq would damage a value that is not text, so that stays in Base64.
+            return ForeignExport(
+                description: "the output of 'consul kv export', whose values are in Base64",
+                filter: #"map(select((.key | endswith("/") | not) or .value != "") | .value |= "#
+                    + #"(if (@base64d | @base64) == . then @base64d else {"\#(JSONSecrets.binaryMember)": .} end)) | "#
+                    + listFilter("key", "value"))
+        }
         if root.has("projects"), root.list("secrets").allHave("id", "key", "value") {
             return ForeignExport(
                 description: "an export of Bitwarden Secrets Manager",

@@ -4,7 +4,10 @@ enum Placeholder: Equatable {
     case reference(store: String)
     /// A variable of a template, with its syntax for messages.
     case variable(syntax: String)
-    /// It has the shape of a placeholder, but may be the value itself, as a stored template or a log format is.
+    /// It is more often a placeholder than the value itself, so it is in doubt.
+    case likely
+    /// It is more often the value itself, as a stored template, a log format or a password is. Only
+    /// `--skip-placeholders` takes it for a placeholder.
     case possible
 
     /// How references to other stores begin.
@@ -19,7 +22,9 @@ enum Placeholder: Equatable {
         ("((", "))"), ("#{", "}#"), ("__", "__"), ("#{", "}"), ("@", "@"), ("%env(", ")%"), ("%{", "}"), ("<", ">"),
     ]
     /// How references begin that can be part of a longer value.
-    private static let inlineMarkers = ["<path:", "${vault:", "<%="]
+    private static let inlineMarkers = ["${vault:", "<%="]
+    /// How a `{{ }}` begins that fetches a credential, in Ansible, GitHub Actions or Conclave.
+    private static let credentialExpressions = ["vault_", "lookup(", "secrets.", "secret:", "ssm:"]
 
     init?(in value: TextSlice, format: ImportFile.Format) {
         let trimmed = value.drop { Unicode.Scalar($0).isOne(of: " \t\r\n") }.trimmingEnd { $0.isOne(of: " \t\r\n") }
@@ -29,7 +34,12 @@ enum Placeholder: Equatable {
             self = .variable(syntax: "${...}")
         } else if Self.isExpressionForCredential(trimmed) {
             self = .variable(syntax: "{{...}}")
-        } else if Self.hasExpression(value) || Self.hasInlineReference(value) || Self.isDelimitedName(trimmed) {
+        } else if Self.isTemplateVariable(trimmed) {
+            self = .likely
+        } else if Self.hasInlineReference(value) {
+            // A Secret often holds a whole configuration file, whose references are part of the value.
+            self = format == .kubernetes ? .possible : .likely
+        } else if Self.hasExpression(value) || value.position(of: "<path:") != nil || Self.isDelimitedName(trimmed) {
             self = .possible
         } else {
             return nil
@@ -79,13 +89,13 @@ enum Placeholder: Equatable {
         return false
     }
 
-    /// Whether the whole value is one `{{ }}` that fetches a credential, in Ansible, GitHub Actions or Conclave.
+    /// Whether the whole value is one `{{ }}` that fetches a credential.
     /// A variable such as `{{ .password }}` does not count, since it may be a template that an application fills in.
     private static func isExpressionForCredential(_ value: TextSlice) -> Bool {
         guard let expression = value.text(between: "{{", and: "}}") ?? value.text(between: "${{", and: "}}")
         else { return false }
         let start = expression.drop { $0 == UInt8(ascii: " ") }
-        return ["vault_", "lookup(", "secrets.", "secret:", "ssm:"].contains { start.begins(with: $0) }
+        return credentialExpressions.contains { start.begins(with: $0) }
     }
 
     /// Whether the value has a `{{ }}` that begins with a name.
@@ -99,9 +109,31 @@ enum Placeholder: Equatable {
         return false
     }
 
+    /// Whether the whole value is one variable of a template tool. Passwords like `@Passw0rd@` and the text of a
+    /// sample file, `<your key>`, are not.
+    private static func isTemplateVariable(_ value: TextSlice) -> Bool {
+        if value.text(between: "{{", and: "}}") != nil { return hasExpression(value) }
+        guard isDelimitedName(value) else { return false }
+        if value.begins(with: "@") { return value.occurrences(of: ".") > 0 }
+        if value.begins(with: "__") { return !value.characters.contains(where: \.isASCIILowercase) }
+        return !value.begins(with: "<")
+    }
+
+    /// Whether a part of the value fetches a credential, or a `{{ }}` stands for the password of a URL.
     private static func hasInlineReference(_ value: TextSlice) -> Bool {
-        inlineMarkers.contains { value.position(of: $0) != nil }
-            || value.position(of: "ref+").map { isValsReference(value[$0...]) } == true
+        func rest(from marker: String) -> TextSlice? { value.position(of: marker).map { value[$0...] } }
+        if inlineMarkers.contains(where: { rest(from: $0) != nil }) || rest(from: "<path:")?.position(of: "#") != nil
+            || rest(from: "ref+").map(isValsReference) == true || rest(from: "://")?.position(of: "}}@") != nil
+        {
+            return true
+        }
+        var cursor = TextCursor(value)
+        while let character = cursor.next() {
+            guard character == "{", cursor.take("{") else { continue }
+            cursor.take(while: { $0 == " " })
+            if (credentialExpressions + [".Values."]).contains(where: cursor.rest.begins) { return true }
+        }
+        return false
     }
 
     private static func isDelimitedName(_ value: TextSlice) -> Bool {
