@@ -9,7 +9,6 @@ from collections.abc import Iterable, Iterator
 AWS_OWN = {"s3", "s3api", "configure", "login", "logout"}
 # The files that may run `aws` without `conclave with`, if the command has `--endpoint-url`.
 PLAIN_AWS = {
-    "README.md": "shows that AWS's clients work unchanged",
     "docs/use/clients.md": "sets up AWS's clients",
     "Sources/Programs/Dev/DevCommand.swift": "sets up AWS's clients",
     "Deploy/compose/README.md": "serves macOS and Windows, which have no conclave",

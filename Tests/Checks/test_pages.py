@@ -108,10 +108,11 @@ class PagesTest(unittest.TestCase):
                 self.assertIn("would call AWS", problem)
 
     def test_page_for_plain_aws_needs_an_endpoint_in_each_command(self) -> None:
-        self.assertEqual(check(files={"README.md": "    aws kms list-keys --endpoint-url URL\n"}), [])
+        page = "Deploy/compose/README.md"
+        self.assertEqual(check(files={page: "    aws kms list-keys --endpoint-url URL\n"}), [])
         self.assertEqual(
-            check(files={"README.md": "    aws kms list-keys && aws iam list-users --endpoint-url URL\n"}),
-            ["README.md: 'aws kms list-keys' needs --endpoint-url, or an older AWS CLI calls AWS"],
+            check(files={page: "    aws kms list-keys && aws iam list-users --endpoint-url URL\n"}),
+            [f"{page}: 'aws kms list-keys' needs --endpoint-url, or an older AWS CLI calls AWS"],
         )
 
     def test_each_fault_in_a_string_is_reported(self) -> None:
