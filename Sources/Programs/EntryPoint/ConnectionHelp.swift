@@ -22,7 +22,7 @@ package struct ConnectionHelp: ParsableCommand {
 
             Each service takes the first of these endpoints: its own variable, such as AWS_ENDPOINT_URL_STS; \
             AWS_ENDPOINT_URL; the profile's services section; the profile's endpoint_url. The endpoint of Secrets \
-            Manager is the cluster, and is required.
+            Manager is the cluster, and is required. An endpoint from AWS's settings gets values and changes only if it is Conclave.
 
             Credentials come from the first of these: AWS_ACCESS_KEY_ID; role_arn with source_profile; a web \
             identity token; a key in ~/.aws/credentials; a sign-in; credential_process; a key in ~/.aws/config; \
