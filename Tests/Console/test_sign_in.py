@@ -263,7 +263,9 @@ def test_the_home_page_shows_a_login_command_that_works(window, load_balancer, n
     sign_in(console.load("overview"), person)
     console.press("Use in a terminal", "Copy the command")
     laptop = Laptop(tmp_path, node, Browser(node, provider))
-    with laptop.start(*console.clipboard().split()[1:]) as process:
+    command = console.clipboard().split()[1:]
+    console.press("Copy the fingerprint")
+    with laptop.start(*command, "--ca-fingerprint", console.clipboard()) as process:
         console.page.goto(sign_in_url(process))
         authenticate(console, person)
         console.press("Continue")

@@ -13,11 +13,14 @@ const random = () => base64URL(crypto.getRandomValues(new Uint8Array(32)));
 /** Fetches the sign-in settings: `enabled` and, if enabled, `publicUrl` and `provider`. An error counts as disabled. */
 export const fetchOffer = () => exchange("/v1/sign-in").then(read).catch(() => ({}));
 
-/** Returns the command that sets up a terminal for this cluster. */
+/**
+ * Returns the `command` that sets up a terminal for this cluster, and the `fingerprint` of the cluster's CA. They are apart,
+ * since a page cannot see whether its certificate is from that CA, and the command refuses a fingerprint if it is not.
+ */
 export async function fetchLoginCommand() {
   const [{ publicUrl }, { fingerprint }] = await Promise.all(["/v1/sign-in", "/v1/sign-in/ca"].map((path) => exchange(path).then(read)));
   if (!publicUrl || !fingerprint) throw new Error("This node does not offer the command. Ask an administrator to run 'conclave sign-in profile'.");
-  return `conclave login ${publicUrl.includes("[") ? `'${publicUrl}'` : publicUrl} --ca-fingerprint ${fingerprint}`;
+  return { command: `conclave login ${publicUrl.includes("[") ? `'${publicUrl}'` : publicUrl}`, fingerprint };
 }
 
 /** Navigates to the authorization endpoint. The attempt and the return URL are stored for this tab only. */

@@ -65,8 +65,14 @@ function applicationsPart(found, listed, own) {
 }
 
 async function showLoginCommand() {
-  const command = copyable(await fetchLoginCommand(), "the command");
-  tell("Use in a terminal", h("p", "Install conclave, and run this once. It leaves your settings for AWS alone."), command);
+  const { command, fingerprint } = await fetchLoginCommand();
+  tell(
+    "Use in a terminal",
+    h("p", "Install conclave, and run this once. It leaves your settings for AWS alone."),
+    copyable(command, "the command"),
+    h("p", "If it asks about the cluster's own CA, confirm only this fingerprint, or add it with ", h("code", "--ca-fingerprint"), ":"),
+    copyable(fingerprint, "the fingerprint"),
+  );
 }
 
 async function load() {
