@@ -109,8 +109,10 @@ struct RegionRejoin: RegionPlan, Sendable {
     var obstacle: String? {
         guard !hasChanges else { return nil }
         if isUnpaired == true { return "region \(region) is not paired; check the name with 'conclave region list'" }
-        guard isTakeoverPending == true || isTakeoverUnknown == true else { return nil }
-        return "no promotion of region \(region) is known here yet; restore the link, and run this command again"
+        if isTakeoverPending == true || isTakeoverUnknown == true && !hasRejoined {
+            return "no promotion of region \(region) is known here yet; restore the link, and run this command again"
+        }
+        return lastPromotion != nil && !hasRejoined ? "this region is the one that took over; rejoin in \(region)" : nil
     }
 
     var text: String {
