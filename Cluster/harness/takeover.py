@@ -99,7 +99,7 @@ class TakeOver(RegionFault):
 
     def _rejoin(self, lost: Cluster, heir: Cluster) -> None:
         def lists_lost_version() -> bool:
-            plan = operate(lost, "rejoin", heir.region)
+            plan = operate(lost, "rejoin", heir.region, "--dry-run")
             return any(row["name"] == self._key and token(LATE) in row["lost_versions"] for row in plan["secrets"])
 
         def is_refused() -> bool:

@@ -27,7 +27,7 @@ def recover(node: Node, *options: str):
 
 
 def plan(node: Node) -> dict:
-    done = recover(node, "--format", "json")
+    done = recover(node, "--dry-run", "--format", "json")
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout)
 
@@ -40,7 +40,9 @@ def test_a_majority_that_answers_is_not_overruled(cluster):
     # A plan waits for the others for some seconds only.
     found = wait_for(lambda: (seen := plan(stopped))["answering"] == [1, 2] and seen, START_SECONDS, "both others to answer")
     assert "majority" in found["obstacle"] and not found["is_recovered"]
-    assert "majority" in refusal(recover(stopped, "--accept-data-loss"))
+    for options in ([], ["--accept-data-loss"]):
+        blocked = recover(stopped, *options)
+        assert blocked.returncode == 1 and "nothing was changed" in blocked.stderr and "majority" in blocked.stderr
     stopped.start(same_port=True)
     cluster.wait_until_healthy()
 
@@ -67,13 +69,15 @@ def test_a_survivor_goes_on_and_new_nodes_join(cluster, tmp_path):
     found = plan(survivor)
     assert (found["node"], found["voters"], found["answering"]) == (3, [1, 2, 3], []) and "obstacle" not in found
     assert found["last_entry"]["index"] >= found["committed"] >= len(values)
-    assert "nothing was changed" in recover(survivor).stderr
+    unconfirmed = recover(survivor)
+    assert unconfirmed.returncode == 1 and "nothing was changed" in unconfirmed.stderr
     assert recover(survivor, "--dry-run", "--accept-data-loss").returncode == 0
     assert plan(survivor) == found, "a plan changes nothing"
     done = recover(survivor, "--accept-data-loss")
     assert done.returncode == 0 and "only member" in done.stdout, done.stderr
     assert f"conclave serve --data-dir '{survivor.data}' --seal-key-file '{seal_key}' --listen 127.0.0.1:{survivor.port} " in done.stdout
-    assert "only member already" in refusal(recover(survivor, "--accept-data-loss"))
+    again = recover(survivor, "--accept-data-loss")
+    assert again.returncode == 0 and "only member already" in again.stdout
 
     survivor.start(same_port=True)
     cluster.nodes = [survivor]

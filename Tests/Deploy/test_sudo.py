@@ -150,4 +150,4 @@ def test_check_sees_the_files_as_the_service_does(node: Machine) -> None:
     node.append("/etc/conclave/conclave.yaml", "tls-key-file: /etc/conclave/tls.key\n")
     assert "Permission denied" in as_ann(node, "sudo conclave operator check", check=False)
     shell(node, "chgrp conclave /etc/conclave/tls.key; chmod 640 /etc/conclave/tls.key")
-    as_ann(node, "sudo conclave operator check")
+    assert "lacks its advertised name" in as_ann(node, "sudo conclave operator check", check=False)

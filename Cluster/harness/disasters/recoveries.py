@@ -39,11 +39,11 @@ def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interr
             # A delivery or a rotation may rightly have changed the first plan.
             world.say(f"  the first attempt fails: {results[-1].summary}")
             results.append(_with_functions(world, site, command))
-        if results[-1].status and world.former and "cluster-reverted" in site.finding_codes():
+        if not results[-1].has_resumed and world.former and "cluster-reverted" in site.finding_codes():
             # A write of the former members has reached the backup since the plan.
             world.say(f"  the cluster is reverted meanwhile: {results[-1].summary}")
             results.append(_with_functions(world, site, ["operator", "resume", *options, "--accept-data-loss"]))
-    if results[-1].status:
+    if not results[-1].has_resumed:
         world.report([Violation(Check.COMMAND_REFUSED, "resume", results[-1].summary)])
     for result in results[1:]:
         world.coverage.command_ran("resume", result.status)
@@ -53,7 +53,7 @@ def resume_cluster(world: World, site: Site, options: Sequence[str] = (), interr
         if taken := _losses_by_taking(world, site, other, row["taken"]) | _doubted_creations(plan, row["taken"]):
             world.history.recoveries.append(Recovery("take", other.name, site.name, time.time(), taken))
     _await_effects(world, site)
-    if site.lost_by_revert and results[-1].status == 0 and site is world.primary:
+    if site.lost_by_revert and results[-1].has_resumed and site is world.primary:
         plans = [[r.json.get("newer_backup"), [row["lost"] for row in r.json.get("regions", [])]] for r in results]
         named = set(named_losses(plans))
         world.report(check_revert_resumed(world.history, site.name, site.lost_by_revert, named, site.origin))
@@ -87,7 +87,7 @@ def resume_separately(world: World, site: Site, interrupt: int = 0) -> str:
     )
     results = [resume_rotations(world, site), schedule_backups(site)]
     results += [resume_region(world, site, other, interrupt) for other in world.others(site)]
-    refusals = " ".join(result.summary for result in results if result.status)
+    refusals = " ".join(result.summary for result in results if not result.has_resumed)
     if refusals and is_lossless:
         world.report([Violation(Check.COMMAND_REFUSED, "resume", refusals)])
     return refusals
@@ -160,7 +160,7 @@ def promote_orphans(world: World, site: Site, former: Site) -> Result:
 
 
 def _advises_other_region(site: Site, former: Site) -> bool:
-    return "alternative_command" in site.operate("region", "promote", "--from", former.region).json
+    return "alternative_command" in site.operate("region", "promote", "--from", former.region, "--dry-run").json
 
 
 def _prepare_rotations(world: World, site: Site) -> None:

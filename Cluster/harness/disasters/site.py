@@ -78,6 +78,11 @@ class Result:
         return self.status == -9
 
     @property
+    def has_resumed(self) -> bool:
+        """Whether a resume was carried out. Its status is 1 if a rotation still waits, which the ledger judges."""
+        return self.status == 0 or self.json.get("done") is True
+
+    @property
     def has_asked(self) -> bool:
         """Whether the command has shown a plan, and wants --yes."""
         return self.status == 1 and "add --yes to carry out the plan" in self.stderr

@@ -65,7 +65,7 @@ def resume_copy(world: World, step: Step) -> str:
         world.coverage.command_ran("resume", result.status)
         # The findings may date from the moment between the claim and its refusal.
         is_copy = holds_within(FINDING_SECONDS, lambda: "cluster-is-copy" in copy.finding_codes(), every=1)
-        if result.status == 0 or not is_copy:
+        if result.has_resumed or not is_copy:
             world.report([Violation(Check.COPY_ACCEPTED, copy.name, f"{copy}$ {' '.join(command)}")])
     world.observe_all()
     return result.summary

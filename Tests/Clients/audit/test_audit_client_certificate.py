@@ -124,6 +124,6 @@ def test_node_presents_its_client_certificate_to_the_sink(make_node, tmp_path: P
         assert "needs both" in refusal(conclave(*serve))
         other_key = key_path(create_certificate(tmp_path, "other"))
         checked = conclave("operator", "check", *serve[1:], "--audit-key-file", other_key)
-        assert checked.returncode == 0 and "belongs to another certificate" in checked.stderr
+        assert checked.returncode == 1 and "belongs to another certificate" in checked.stderr
         node.start(options=["--audit-key-file", str(key_path(client))])
         wait_for(lambda: receiver.posted, 30, "the records")

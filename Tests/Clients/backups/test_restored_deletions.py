@@ -70,12 +70,12 @@ def test_an_expired_parameter_can_be_read_from_a_restored_cluster(make_node, res
 
 
 @LONG
-def test_resume_warns_if_the_node_has_nowhere_to_save_backups(make_node, restore, tmp_path):
+def test_resume_fails_if_the_node_has_nowhere_to_save_backups(make_node, restore, tmp_path):
     original = make_node(options=["--snapshot-directory", str(tmp_path)]).start()
     command_output(original, "operator", "snapshot", "schedule", "--every", "6h")
     copy = restore(original).start()
     done = conclave("operator", "resume", "--yes", "--data-dir", copy.data)
-    assert done.returncode == 0 and "Backups are resumed" not in done.stdout
+    assert done.returncode == 1 and "Backups are resumed" not in done.stdout
     assert "cannot save backups: this node has no snapshot-directory" in done.stderr
 
 

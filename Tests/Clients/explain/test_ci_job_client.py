@@ -153,7 +153,7 @@ def test_each_mistake_gets_its_remedy(node, job_issuer, tmp_path):
         ("grant --github a/b --branch a --branch b", "at most once"),
         ("grant --role ci --branch main", "with --github"),
         ("grant --github a/b --branch main --for 1h", "for --team and --person"),
-        ("revoke --team t --for 1h", "Warning: revoke ignores --for"),
+        ("revoke --team t --for 1h", "leave out --for"),
     ):
         done = conclave("access", *line.split(), "--read", "a", **node.client_environment())
         assert done.returncode != 0 and remedy in done.stderr, line

@@ -76,7 +76,8 @@ def test_deletions_wait_across_a_restart_until_the_operator_confirms(single):
     restart_on_day([single], 365)
     wait_for_sweep(single, key)
     admin_output(single, "operator", "resume", "--once", "--yes")
-    assert "not confirmed" in run_admin(single, "operator", "resume", "--yes").stderr
+    unconfirmed = run_admin(single, "operator", "resume", "--yes")
+    assert unconfirmed.returncode == 1 and "not confirmed" in unconfirmed.stderr
     assert existing_kinds(single, due) == ALL_KINDS
 
     [plan] = admin_json(single, "operator", "resume", "--dry-run")

@@ -53,7 +53,7 @@ def test_init_uses_an_existing_seal_key(tmp_path):
     key = make_key(tmp_path / "credentials" / "seal.key")
     assert init(data, "--seal-key-file", str(key)).returncode == 0 and not (data / "seal.key").exists()
     assert "cannot open" in refusal(conclave("operator", "check", "--data-dir", data))
-    # Copies of the systemd unit call the command without "operator".
+    # The systemd unit calls the command without "operator".
     for command in (["operator", "check"], ["check"]):
         assert conclave(*command, "--data-dir", data, CREDENTIALS_DIRECTORY=str(key.parent)).returncode == 0
 

@@ -52,13 +52,15 @@ def serving(node: Node, settings: dict, through: Sequence[str] = ()) -> Iterator
     file.write_text("".join(f"{name}: {value}\n" for name, value in settings.items()))
     with NotifySocket(new_name("@conclave-")) as systemd:
         with promptly("the start"):
-            checked = conclave("operator", "check", "--config", file)
+            checked = conclave("check", "--config", file)
             assert checked.returncode == 0, checked.stderr
             node.start(
                 options=["--config", str(file)], environment=systemd.environment, same_port=True, through=through
             )
             systemd.wait_until_ready()
         assert_serves(node)
+        if "Warning: the node starts" in checked.stderr:
+            assert conclave("operator", "check", "--config", file).returncode == 1
         yield checked.stderr
         assert_serves(node)
         with promptly("the stop"):

@@ -322,7 +322,11 @@ def test_check_fails_only_if_the_proxy_keeps_a_node_from_its_last_seal(
     add_kms_seal(network, cluster, node, INSIDE)
 
     def check(**environment: str) -> tuple[int, bool]:
-        done = conclave("operator", "check", "--data-dir", node.data, **{"NO_PROXY": "", **environment})
+        done = conclave("check", "--data-dir", node.data, **{"NO_PROXY": "", **environment})
+        strict_status = conclave(
+            "operator", "check", "--data-dir", node.data, **{"NO_PROXY": "", **environment}
+        ).returncode
+        assert strict_status == ("NO_PROXY" in done.stderr)
         return done.returncode, f"add {INSIDE} to NO_PROXY" in done.stderr
 
     assert check(HTTPS_PROXY=strict) == (0, True)

@@ -209,10 +209,10 @@ def test_unusable_certificate_is_refused_before_any_data_is_created(authority, t
     "host, is_covered",
     [("NODE.example.org", True), ("[fd00:0::1]", True), ("a.node.example.org", False), ("127.0.0.1", False)],
 )
-def test_check_warns_if_the_certificate_lacks_the_advertised_name(node, authority, host, is_covered):
+def test_check_fails_if_the_certificate_lacks_the_advertised_name(node, authority, host, is_covered):
     files = authority.issue("wildcard", hosts="DNS:*.example.org,IP:fd00::1")
     done = conclave("operator", "check", "--data-dir", node.data, "--api-advertise", f"{host}:1", *options(*files))
-    assert done.returncode == 0 and ("lacks its advertised name" in done.stderr) != is_covered, done.stderr
+    assert done.returncode == ("lacks its advertised name" in done.stderr) == (not is_covered), done.stderr
 
 
 @LONG

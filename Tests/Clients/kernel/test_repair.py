@@ -289,11 +289,10 @@ def test_recurring_damage_keeps_the_node_out_until_the_operator_picks_a_source(h
     node.start(same_port=True, wait=False)
     wait_for(lambda: verify_results(leader)[number][0] == "damaged", START_SECONDS, "the node to answer", every=0.5)
     assert "is damaged itself" in refusal(verify(leader, "--repair-from", number))
-    assert "nothing was changed" in verify(leader, "--repair-from", source).stderr
+    unconfirmed = verify(leader, "--repair-from", source)
+    assert unconfirmed.returncode == 1 and "nothing was changed" in unconfirmed.stderr
     assert verify(leader, "--repair-from", source, "--dry-run", "--accept-data-loss").returncode == 0
-    assert "Nothing was changed" in verify(leader, "--repair-from", source).stdout and "repair" not in damage_report(
-        node
-    )
+    assert "repair" not in damage_report(node)
     assert verify(leader, "--repair-from", source, "--accept-data-loss").returncode == 0
     wait_until_repaired(node)
     guarded.check(node)
@@ -391,7 +390,7 @@ def test_damaged_majority_does_not_overwrite_the_intact_node_during_an_upgrade(s
             == "503"
         )
         wait_for(
-            lambda: "serves no clients until" in verify(good, "--repair-from", number).stdout,
+            lambda: "serves no clients until" in verify(good, "--repair-from", number, "--dry-run").stdout,
             START_SECONDS,
             "the plan",
             every=0.3,

@@ -100,13 +100,14 @@ def test_a_rejoin_right_after_the_start_finds_the_takeover(fail_over) -> None:
     wait_for_value(regions.home, SECRET, "1")
 
 
-def test_a_rejoin_warns_if_the_other_region_cannot_be_asked(fail_over) -> None:
+def test_a_rejoin_fails_if_the_other_region_cannot_be_asked(fail_over) -> None:
     regions = fail_over()
     regions.away.kill()
     regions.start(regions.home)
-    output = regions.region_command(regions.home, "rejoin", AWAY, "--accept-data-loss")
-    assert f"Region {AWAY} could not be asked" in output and "Nothing here waits" not in output
-    assert regions.region_json(regions.home, "rejoin", AWAY)["is_takeover_unknown"]
+    done = conclave("region", "rejoin", AWAY, "--accept-data-loss", "--data-dir", regions.home.data)
+    assert done.returncode == 1 and "nothing was changed" in done.stderr
+    assert f"Region {AWAY} could not be asked" in done.stdout and "Nothing here waits" not in done.stdout
+    assert regions.region_json(regions.home, "rejoin", AWAY, "--dry-run")["is_takeover_unknown"]
     assert "is not paired with eu-west-9" in regions.region_command(regions.home, "rejoin", "eu-west-9", "--dry-run")
     regions.start(regions.away)
     assert "This region has rejoined" in regions.region_command(regions.home, "rejoin", AWAY, "--accept-data-loss")

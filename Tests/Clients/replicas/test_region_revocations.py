@@ -167,7 +167,7 @@ def test_rejoin_names_policies_and_deletions_before_it_reverts_them(standby: Reg
         return [bool(item) for item in (*found, parameters)]
 
     assert not any(has_returned())
-    plan = standby.region_json(home, "rejoin", AWAY)
+    plan = standby.region_json(home, "rejoin", AWAY, "--dry-run")
     expected = dict.fromkeys(("ruled-deleted", "requested", "ruled-parameter"), "deletion-reverted")
     for name, effect in {**expected, "ruled-denied": "access-may-widen"}.items():
         assert [row["effects"] for row in plan["differences"] if name in row["name"]] == [[effect]], plan
@@ -226,7 +226,7 @@ def test_promotion_names_what_a_follower_loses_after_both_regions_were_restored(
     standby.region_command(home, "rejoin", AWAY, "--accept-data-loss")
     promote = ("region", "promote", "--from", AWAY, "--data-dir", home.data)
     assert "the regions were not compared" in conclave(*promote).stdout
-    uncompared = standby.region_json(home, "promote", "--from", AWAY)["plan"]
+    uncompared = standby.region_json(home, "promote", "--from", AWAY, "--dry-run")["plan"]
 
     standby.restore(away, tmp_path / "away")
     standby.region_command(away, "resume", HOME)
@@ -235,7 +235,7 @@ def test_promotion_names_what_a_follower_loses_after_both_regions_were_restored(
     plan = conclave(*promote).stdout
     assert "secret:moved" in plan and key["AccessKeyId"] in plan and f"region promote --from {HOME}" in plan, plan
 
-    alternative = standby.region_json(away, "promote", "--from", HOME)
+    alternative = standby.region_json(away, "promote", "--from", HOME, "--dry-run")
     assert alternative["is_compared"] and not alternative["differences"] and "alternative_command" not in alternative
     standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
     wait_for_value(home, "moved", "2")

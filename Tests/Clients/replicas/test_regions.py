@@ -333,7 +333,9 @@ def test_former_primary_region_turns_read_only_and_follows_after_rejoin(regions,
     regions.cut()
     try:
         late = home.put_secret_value(SecretId=name, SecretString="never arrived")["VersionId"]
-        plan = json.loads(regions.region_command(regions.away, "promote", "--from", HOME, "--format", "json"))
+        plan = json.loads(
+            regions.region_command(regions.away, "promote", "--from", HOME, "--dry-run", "--format", "json")
+        )
         assert plan["replicas"] > 0 and not plan["is_promoted"]
         regions.region_command(regions.away, "promote", "--from", HOME, "--accept-data-loss")
         away.put_secret_value(SecretId=name, SecretString="newer")
@@ -355,7 +357,7 @@ def test_former_primary_region_turns_read_only_and_follows_after_rejoin(regions,
     assert "\x1b[31mrejoin\x1b[0m" in run_in_terminal(
         "region", "list", "--data-dir", regions.home.data, TERM="xterm", NO_COLOR=""
     )
-    plan = json.loads(regions.region_command(regions.home, "rejoin", AWAY, "--format", "json"))
+    plan = json.loads(regions.region_command(regions.home, "rejoin", AWAY, "--dry-run", "--format", "json"))
     assert [row["lost_versions"] for row in plan["secrets"] if row["name"] == name] == [[late]]
     regions.wait_until_delivered(regions.away)
     home.stop_replication_to_replica(SecretId=kept)

@@ -316,7 +316,7 @@ def promote_away_region(regions: Regions) -> None:
 def test_a_former_primary_keeps_its_history_when_it_rejoins(separate_regions, name):
     values = create_with_history(separate_regions, name)
     promote_away_region(separate_regions)
-    plan = separate_regions.region_json(separate_regions.home, "rejoin", AWAY)
+    plan = separate_regions.region_json(separate_regions.home, "rejoin", AWAY, "--dry-run")
     separate_regions.region_command(separate_regions.home, "rejoin", AWAY, "--accept-data-loss")
     for value in ("6", "7", "8"):
         separate_regions.away.client().put_secret_value(SecretId=name, SecretString=value)
@@ -343,7 +343,7 @@ def test_a_former_primary_keeps_its_history_when_it_rejoins(separate_regions, na
 
 def test_rejoin_does_exactly_what_its_plan_listed(separate_regions, name):
     values = create_with_history(separate_regions, name)
-    promotion = separate_regions.region_json(separate_regions.away, "promote", "--from", HOME)["plan"]
+    promotion = separate_regions.region_json(separate_regions.away, "promote", "--from", HOME, "--dry-run")["plan"]
     separate_regions.create_replicated("second", "x")
     stale = conclave(
         "region",
@@ -360,7 +360,7 @@ def test_rejoin_does_exactly_what_its_plan_listed(separate_regions, name):
     promote_away_region(separate_regions)
 
     rejoin = ("rejoin", AWAY, "--discard-history")
-    earlier = separate_regions.region_json(separate_regions.home, *rejoin)["plan"]
+    earlier = separate_regions.region_json(separate_regions.home, *rejoin, "--dry-run")["plan"]
     separate_regions.create_replicated("third", "x")
     promote_away_region(separate_regions)
     stale = conclave(
@@ -368,8 +368,8 @@ def test_rejoin_does_exactly_what_its_plan_listed(separate_regions, name):
     )
     assert "not the one that you agreed to" in refusal(stale)
 
-    plan = separate_regions.region_json(separate_regions.home, *rejoin)
-    text = separate_regions.region_command(separate_regions.home, *rejoin)
+    plan = separate_regions.region_json(separate_regions.home, *rejoin, "--dry-run")
+    text = separate_regions.region_command(separate_regions.home, *rejoin, "--dry-run")
     assert [row["removed_versions"] for row in plan["secrets"] if row["name"] == name] == [list(values)]
     assert all(version in text for version in values) and plan["plan"] in text
     assert json.loads(

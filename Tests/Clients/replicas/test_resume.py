@@ -112,7 +112,7 @@ def test_takes_policies_tags_and_identities_and_revives_no_key(regions: Regions)
         home.client(service="iam").delete_access_key(UserName=leaver["UserName"], AccessKeyId=leaver["AccessKeyId"])
         joiner = user(home, "secretsmanager:ListSecrets").credentials
         regions.create_replicated("requested", "1")
-    assert leaver["AccessKeyId"] in command_output(home, "operator", "resume", "--yes", "--strict")
+    assert leaver["AccessKeyId"] in command_output(home, "operator", "resume", "--yes")
     regions.wait_until_delivered(home)
     for node in regions.nodes:
         assert json.loads(node.client().get_resource_policy(SecretId="db")["ResourcePolicy"]) == json.loads(DENY)
@@ -378,7 +378,7 @@ def test_two_total_losses_take_three_commands_each(regions: Regions, tmp_path: P
 
                 regions.restore(home, backups, "--at", "latest")
                 assert not database.accepts(Login(json.loads(secret_value(home, "db"))))
-                result = resume(home, "--yes", "--strict")
+                result = resume(home, "--yes")
                 assert result["backup_schedule"] == "--every 6h --keep 4", loss
                 assert result["rotation"]["login_problems"] == []
                 assert database.accepts(Login(json.loads(secret_value(home, "db"))))

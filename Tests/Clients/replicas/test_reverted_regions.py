@@ -53,7 +53,7 @@ def test_resume_takes_back_what_the_standby_has(app_regions: Regions) -> None:
     refusal(home, "region", "compare", AWAY, "--accept-data-loss")
     assert (values(home, "app"), values(away, "app")) == ({"old"}, {"new"})
 
-    resume(home, "--yes", "--strict")
+    resume(home, "--yes")
     assert values(home, "app") == {"new"}
     assert outcome(reader.sm.get_secret_value, SecretId="app") == "AccessDeniedException"
     write(home, "app", "newest")
@@ -88,7 +88,7 @@ def test_revert_is_announced_and_the_rotated_password_returns(app_regions: Regio
             receiver.wait_for_event("finding.began", REVERTED)
             assert not database.accepts(Login(json.loads(secret_value(home, "db"))))
 
-            result = resume(home, "--yes", "--strict")
+            result = resume(home, "--yes")
             assert ("newer_backup" in result) == has_backup
             assert result["rotation"]["login_problems"] == []
             for node in app_regions.nodes:

@@ -78,10 +78,10 @@ def test_check_and_plan_name_what_a_lost_primary_takes_with_it(standby: Regions)
     uncovered = f"covers: 3. By the start of their names: forgotten/ in account {ACCOUNT} (2), /config/ in account"
     [item] = items(away, "standby-uncovered")
     assert uncovered in item["text"] and item["advice"].startswith(f"In {HOME}: ") and "ITS_DIRECTORY" in item["advice"]
-    plan = standby.region_command(away, "promote", "--from", HOME)
+    plan = standby.region_command(away, "promote", "--from", HOME, "--dry-run")
     for text in (uncovered, "last reported at", "Ciphertexts of KMS keys", "rotation resume", "nodes and its runners"):
         assert text in plan
-    plan_id = standby.region_json(away, "promote", "--from", HOME)["plan"]
+    plan_id = standby.region_json(away, "promote", "--from", HOME, "--dry-run")["plan"]
     assert f"This is plan {plan_id}." in plan
     standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss", "--plan", plan_id)
 

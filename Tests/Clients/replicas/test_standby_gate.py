@@ -66,7 +66,7 @@ def test_a_restarted_primary_waits_for_its_standby_or_the_operator(tmp_path: Pat
         regions.region_command(home, "standby", "remove", AWAY, "--prefix", "prod/")
         regions.cut()
         restart()
-        done = run(home, "rotation", "resume", "--strict")
+        done = run(home, "rotation", "resume")
         assert done.returncode == 1 and AWAY in done.stderr and "--without-standby" in done.stderr
         assert not receive(home, "g", wait=2)
         assert resume(home, "--without-standby")["skipped_regions"] == [AWAY]
@@ -80,10 +80,10 @@ def test_resume_right_after_a_start_waits_for_the_standbys_answer(prod_regions: 
     home = prod_regions.home
     home.client().create_secret(Name="prod/db", SecretString="1")
     prod_regions.wait_until_delivered(home)
-    for option in ("--strict", "--without-standby"):
+    for options in ([], ["--without-standby"]):
         home.kill()
         prod_regions.start(home)
-        assert not {"awaited_regions", "skipped_regions"} & set(resume(home, option))
+        assert not {"awaited_regions", "skipped_regions"} & set(resume(home, *options))
 
 
 @LONG

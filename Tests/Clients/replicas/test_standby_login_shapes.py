@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from support.copies import OldSnapshot, command_output
+from support.copies import OldSnapshot
 from support.databases import Database, Login, PostgreSQL, running_database
 from support.exposure import current_value
 from support.findings import WATCHED, findings_with_code, wait_for_finding, wait_for_no_finding
@@ -102,7 +102,7 @@ def test_standby_needs_the_administrator_and_the_siblings_and_then_rotates(
     home.kill()
     promote(standby, away, HOME)
     with runner(away, tmp_path / "away", database):
-        assert not resume(away, "--strict").get("login_problems")
+        assert not resume(away).get("login_problems")
         for _ in range(2):
             before = login_in_url(away, database), bare.with_changes(password=current_value(away, PASSWORD))
             rotate(away, URL)
@@ -129,7 +129,7 @@ def test_restore_finds_a_refused_url_even_if_its_password_is_a_word_of_the_refus
     try:
         copy = snapshot.restore(*WATCHED).start()
         with runner(copy, tmp_path / "restored", database):
-            output = json.loads(command_output(copy, "rotation", "resume", "--format", "json"))
+            output = resume(copy)
             assert [(one["arn"], one["status"]) for one in output["login_problems"]] == [(arn, "refused")]
             finding = wait_for_finding(copy, REFUSED, arn)
             assert f"127.0.0.1:{database.port}" in finding["text"] and login["username"] in finding["text"]

@@ -64,8 +64,7 @@ def replaced(regions: Regions, node: Node) -> list[dict]:
 
 
 def plan_of(node: Node, *arguments: str) -> str:
-    """Returns the plan that a command prints when it is not confirmed."""
-    return conclave("region", *arguments, "--data-dir", node.data).stdout
+    return conclave("region", *arguments, "--dry-run", "--data-dir", node.data).stdout
 
 
 def kept_days(row: dict) -> int:

@@ -54,7 +54,7 @@ def wait_for_findings(node: Node, code: str, count: int) -> list[dict]:
 
 
 def promotion_plan(regions: Regions, *options: str) -> str:
-    return conclave("region", "promote", "--from", HOME, *options, "--data-dir", regions.away.data).stdout
+    return conclave("region", "promote", "--from", HOME, "--dry-run", *options, "--data-dir", regions.away.data).stdout
 
 
 def test_deletions_after_a_promotion_reach_the_former_primary(regions: Regions) -> None:
@@ -79,9 +79,9 @@ def test_deletions_after_a_promotion_reach_the_former_primary(regions: Regions) 
         40,
         "the finding to count only what is left",
     )
-    deleted = [row["arn"] for row in regions.region_json(home, "rejoin", AWAY)["deleted"]]
+    deleted = [row["arn"] for row in regions.region_json(home, "rejoin", AWAY, "--dry-run")["deleted"]]
     assert len(deleted) == 6 and not any(":secret:kept" in arn or arn.endswith("/kept") for arn in deleted)
-    plan = regions.region_command(home, "rejoin", AWAY)
+    plan = regions.region_command(home, "rejoin", AWAY, "--dry-run")
     assert all(arn in plan for arn in deleted)
     regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
     regions.region_command(away, "standby", "add", HOME)
@@ -261,7 +261,8 @@ def test_commands_in_the_wrong_region_name_the_right_one(regions: Regions) -> No
     assert f"'conclave region standby remove {AWAY}' there" in refusal(away, "standby", "remove", HOME)
     assert "no such rule" in refusal(away, "standby", "remove", HOME, "--prefix", "other/")
     regions.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
-    assert f"on a node there: conclave region rejoin {AWAY}" in regions.region_command(away, "rejoin", HOME)
+    backwards = conclave("region", "rejoin", HOME, "--accept-data-loss", "--data-dir", away.data)
+    assert backwards.returncode == 1 and f"on a node there: conclave region rejoin {AWAY}" in backwards.stdout
 
 
 @LONG
@@ -289,7 +290,7 @@ def test_advice_follows_the_steps_of_a_failover(regions: Regions) -> None:
     regions.start(home)
     regions.wait_until_delivered(away)
     resume = f"conclave region resume {AWAY}"
-    assert resume in regions.region_command(home, "rejoin", AWAY)
+    assert resume in regions.region_command(home, "rejoin", AWAY, "--dry-run")
     for _ in range(2):
         assert resume in regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
     assert resume in wait_for_findings(away, "region-not-rejoined", 1)[0]["text"]

@@ -118,7 +118,7 @@ def test_ordinary_and_detached_replicas_do_not_become_dormant(prod_regions: Regi
 
     register(away, FunctionName="f")
     assert not [finding for finding in status(away)["findings"] if finding["code"].startswith("rotation-")]
-    assert resume(away, "--strict") == {"done": True}
+    assert resume(away) == {"done": True}
     for name in ("promoted", "detached"):
         assert rotation(away, name)["State"] == "off" and "Dormant" not in rotation(away, name)
 
@@ -236,7 +236,7 @@ def test_a_generated_role_reaches_only_its_secrets_replicas_in_other_regions(
     wait_for_copies(prod_regions)
     assert findings_with_code(away, ROLE_DENIED) == []
     home.kill()
-    assert "the inline policy rotation" not in prod_regions.region_command(away, "promote", "--from", HOME)
+    assert "the inline policy rotation" not in prod_regions.region_command(away, "promote", "--from", HOME, "--dry-run")
     promote(prod_regions, away, HOME)
     resume(away)
     with running_runner(away, tmp_path / "away"):
@@ -433,7 +433,7 @@ def test_an_application_with_a_rotating_password_moves_to_the_standby(prod_regio
 
         promote(prod_regions, away, HOME)
         with running_runner(away, tmp_path / "away", *trust):
-            lines = command_output(away, "rotation", "resume", "--strict").splitlines()
+            lines = command_output(away, "rotation", "resume").splitlines()
             assert lines[1] == "Rotations taken over from another region: 1. Still dormant: 0."
             assert lines[3].startswith("f ") and f"f@{HOME}" in lines[3]
             assert lines[4] == "Logins to check: 1. Refused: 0. Unchecked: 0."

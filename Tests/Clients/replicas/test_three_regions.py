@@ -119,7 +119,7 @@ def test_local_identities_are_kept_until_the_operator_replaces_them(regions):
         return [user["UserName"] for user in iam.list_users()["Users"]]
 
     wait_for_result("contested", account_state, regions, regions.away, number)
-    assert "Nothing was changed" in regions.region_command(regions.away, "accounts", "replace", number)
+    assert "will be lost" in regions.region_command(regions.away, "accounts", "replace", number, "--dry-run")
     iam.create_user(UserName="ours-too")
     assert users() == ["ours", "ours-too"] and read(regions.away, root, "x") == "UnrecognizedClientException"
     regions.region_command(regions.away, "accounts", "replace", number, "--accept-data-loss")
@@ -237,7 +237,7 @@ def test_all_regions_follow_a_promoted_home_region(regions, name, value):
     wait_for_result("newer", read, third, new, name)
 
     def is_in_plan() -> bool:
-        shown = regions.region_json(home, "rejoin", AWAY)
+        shown = regions.region_json(home, "rejoin", AWAY, "--dry-run")
         return name in [row["name"] for row in shown["secrets"]] and ACCOUNT in shown["accounts"]
 
     regions.heal()

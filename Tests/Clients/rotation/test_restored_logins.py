@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from support import standby_rotation
 from support.copies import OldSnapshot, command_output, run
 from support.databases import Login, MariaDB, PostgreSQL, running_database
 from support.findings import WATCHED, findings_with_code, wait_for_finding, wait_for_no_finding
@@ -65,7 +66,7 @@ def rotated_secret(node: Node, function: str, schedule: str = "rate(30 days)") -
 
 def resume(node: Node, *options: str) -> dict[str, str]:
     """Returns the status of each login that is not known to work, by ARN."""
-    output = json.loads(command_output(node, "rotation", "resume", "--format", "json", *options))
+    output = standby_rotation.resume(node, *options)
     assert output["done"]
     return {problem["arn"]: problem["status"] for problem in output.get("login_problems", [])}
 
@@ -165,15 +166,16 @@ def test_without_a_runner_every_login_is_reported_as_unchecked(own_node: Node, s
     copy = save(own_node).restore(*WATCHED).start()
 
     done = run(copy, "rotation", "resume")
-    assert done.returncode == 0 and "Warning: not every login" in done.stderr
+    assert done.returncode == 1 and "Error: not every login" in done.stderr
     assert "Logins to check: 250. Refused: 0. Unchecked: 250." in done.stdout
     wait_for_finding(copy, "rotation-no-runner")
     assert sum(finding.get("count", 1) for finding in findings_with_code(copy, UNCHECKED)) == 250
-    assert run(copy, "rotation", "resume", "--strict", "--no-wait").returncode == 1
+    done = run(copy, "rotation", "resume", "--no-wait")
+    assert done.returncode == 0 and "Warning: not every login" in done.stderr
 
     assert sorted(answer_check(copy, function) for _ in arns) == sorted(arns)
     assert not receive(copy, function)
-    assert command_output(copy, "rotation", "resume", "--strict", "--format", "json") == '{"done":true}\n'
+    assert command_output(copy, "rotation", "resume", "--format", "json") == '{"done":true}\n'
 
 
 @LONG
@@ -209,7 +211,7 @@ def test_password_rotated_after_the_snapshot_is_found_and_repaired(
             assert resume(copy) == {lost: "refused"}
             if server is PostgreSQL:
                 assert database.log.read_bytes().count(b"authentication failed") == 1
-            done = run(copy, "rotation", "resume", "--strict")
+            done = run(copy, "rotation", "resume")
             assert done.returncode == 1 and "Refused: 1." in done.stdout and lost in done.stdout
             finding = wait_for_finding(copy, REFUSED, lost)
             assert current(copy, lost)["password"] not in json.dumps(finding) + done.stdout + copy.log.read_text()

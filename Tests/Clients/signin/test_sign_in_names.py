@@ -126,14 +126,14 @@ def test_explain_asks_for_a_subject_if_two_people_have_the_name(first_node, flow
     assert json.loads(explain(first_node, subs[0], secret_name).stdout)["decision"] == "allowed"
 
 
-def test_remote_end_revokes_sessions_and_warns_if_none_match(first_node, flow_provider, role):
+def test_remote_end_revokes_sessions_and_fails_for_an_unknown_name(first_node, flow_provider, role):
     address = "gus@example.org"
     laptop = first_node.client_environment()
     login = sign_in(first_node, flow_provider, add_person(flow_provider, email=address), role)
     missed = conclave("sign-in", "end", "gus@exmple.org", **laptop)
     assert (
-        missed.returncode == 0
-        and "Warning: no session was ended" in missed.stderr
+        missed.returncode == 1
+        and "Error: no session was ended" in missed.stderr
         and f"Did you mean {address}?" in missed.stdout
     ), missed
     assert outcome(login.client().list_secrets) == "ok"
@@ -147,11 +147,9 @@ def test_remote_end_revokes_sessions_and_warns_if_none_match(first_node, flow_pr
         and "conclave access offboard sub-" in done.stderr
     ), done
     assert (outcome(login.client().list_secrets), error_of(login.renew)) == (REVOKED, (401, "TOKEN_EXPIRED"))
-    again = conclave("sign-in", "end", address, "--data-dir", first_node.data, "--format", "json")
-    assert (again.returncode, json.loads(again.stdout)["ended_sessions"]) == (
-        0,
-        0,
-    ) and "Warning: no session was ended" in again.stderr
+    for place, environment in (["--data-dir", first_node.data], {}), ([], laptop):
+        again = conclave("sign-in", "end", address, *place, "--format", "json", **environment)
+        assert (again.returncode, json.loads(again.stdout)["ended_sessions"], again.stderr) == (0, 0, "")
 
 
 @LONG
@@ -179,7 +177,7 @@ def test_remote_end_needs_permission_and_ends_all_people_with_the_name(first_nod
 def test_end_by_unverified_email_also_cancels_a_pending_role_choice(first_node, flow_provider, role):
     browser = Browser(first_node, flow_provider)
     page = browser.role_page(Login(first_node).url(), add_person(flow_provider, email="hal@example.org"))
-    admin_json(first_node, "sign-in", "end", "hal@example.org")
+    conclave("sign-in", "end", "hal@example.org", "--data-dir", first_node.data)
     with pytest.raises(Refused, match="Sign in again"):
         browser.choose(page, role)
 

@@ -216,9 +216,14 @@ def test_mistyped_issuer_or_name_ends_no_session(first_node, provider):
         provider.url
     ]
     typo = email.replace("example", "exmple")
-    assert admin_json(first_node, "sign-in", "end", typo) == [
-        {"ended_sessions": 0, "other_regions": [], "people": [], "similar_names": [email]}
-    ]
+    missed = conclave("sign-in", "end", typo, "--data-dir", first_node.data, "--format", "json")
+    assert missed.returncode == 1
+    assert json.loads(missed.stdout) == {
+        "ended_sessions": 0,
+        "other_regions": [],
+        "people": [],
+        "similar_names": [email],
+    }
     assert f"Did you mean {email}?" in conclave("sign-in", "end", typo, "--data-dir", first_node.data).stdout
     assert try_renew(login) == "ok"
 

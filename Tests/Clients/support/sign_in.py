@@ -50,23 +50,17 @@ class Refused(Exception):
 
 
 def enable(node: Node, provider: Provider, *more: object, public_url: str | None = None) -> None:
-    secret = () if "--public-client" in more else ("--client-secret-file", provider.secret_file)
-    done = conclave(
-        "sign-in",
-        "enable",
-        "--data-dir",
-        node.data,
-        "--issuer",
-        provider.url,
-        "--client-id",
-        provider.client_id,
-        *secret,
-        "--public-url",
-        public_url or node.endpoint,
-        "--ca-file",
-        provider.ca_file,
-        *more,
-    )
+    """An option in `more` replaces the provider's."""
+    defaults = {
+        "--issuer": provider.url,
+        "--client-id": provider.client_id,
+        "--public-url": public_url or node.endpoint,
+        "--ca-file": provider.ca_file,
+    }
+    if "--public-client" not in more:
+        defaults["--client-secret-file"] = provider.secret_file
+    options = [word for name, value in defaults.items() if name not in more for word in (name, value)]
+    done = conclave("sign-in", "enable", "--data-dir", node.data, *options, *more)
     assert done.returncode == 0, done.stderr
 
 

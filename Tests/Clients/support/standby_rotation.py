@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from support.copies import command_output
+from support.copies import run
 from support.findings import wait_for_finding
 from support.functions import (
     make_role,
@@ -49,4 +49,10 @@ def promote(regions: Regions, node: Node, former: str) -> None:
 
 
 def resume(node: Node, *options: str) -> Any:
-    return json.loads(command_output(node, "rotation", "resume", "--format", "json", *options))
+    """Returns the JSON of `rotation resume`, and checks that it fails exactly if a rotation does not run."""
+    done = run(node, "rotation", "resume", "--format", "json", *options)
+    assert done.stdout, done.stderr
+    output = json.loads(done.stdout)
+    is_waiting = "--no-wait" not in options and (output.get("login_problems") or output.get("awaited_regions"))
+    assert done.returncode == bool(output.get("dormant") or is_waiting), done.stdout + done.stderr
+    return output
