@@ -50,10 +50,8 @@ def run_confirmed(
     Returns the last result, and the losses that the confirmed plans have named.
     """
     interruption = near_end(interrupt, site.operate("region", "list").seconds) if interrupt else None
-    if name in ("promote", "rejoin"):
-        result = site.operate(*arguments, "--dry-run")
-    else:
-        result = site.operate(*arguments, interruption=interruption)
+    preview = ["--dry-run"] if name in ("promote", "rejoin") else []
+    result = site.operate(*arguments, *preview, interruption=None if preview else interruption)
     named: frozenset[Fact] = frozenset()
     if name != "resume" and (plan := result.json.get("plan")):
         named = frozenset(named_losses(result.json))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from support.copies import run
+from support.copies import command_output, run
 from support.findings import wait_for_finding
 from support.functions import (
     make_role,
@@ -53,6 +53,10 @@ def resume(node: Node, *options: str) -> Any:
     done = run(node, "rotation", "resume", "--format", "json", *options)
     assert done.stdout, done.stderr
     output = json.loads(done.stdout)
-    is_waiting = "--no-wait" not in options and (output.get("login_problems") or output.get("awaited_regions"))
+    awaited = set(output.get("awaited_regions", []))
+    if awaited:
+        regions = json.loads(command_output(node, "region", "list", "--format", "json"))["regions"]
+        awaited -= {row["region"] for row in regions if row["state"] == "paused"}
+    is_waiting = "--no-wait" not in options and (output.get("login_problems") or awaited)
     assert done.returncode == bool(output.get("dormant") or is_waiting), done.stdout + done.stderr
     return output

@@ -101,8 +101,12 @@ struct PersonCandidates: Codable, Sendable {
         }
         throw CommandFailure(
             (verified.isEmpty ? "'\(name)' is not a verified name" : "\(verified.count) people are called '\(name)'")
-                + "; look the person up at the provider, and give their subject: \(choices.joined(separator: " or "))")
+                + "; \(Self.choiceAdvice): \(choices.joined(separator: " or "))")
     }
+
+    /// Part of the refusal of a name that people have, but that identifies nobody for certain. ``KnownPeople`` looks
+    /// for it in the answers of older nodes too, so it must not be reworded.
+    static let choiceAdvice = "look the person up at the provider, and give their subject"
 
     private func isName(_ text: String) -> Bool { text.lowercased() == name.lowercased() }
 

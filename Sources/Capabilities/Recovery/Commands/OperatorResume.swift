@@ -91,8 +91,7 @@ struct OperatorResume: AsyncParsableCommand {
         if isText { FileHandles.print(result.resultText) }
         // Rotations wait for a region that needs another decision, since it may have a newer password.
         let report = result.resumesRotations && result.failure == nil ? try await rotation.resume(on: node) : nil
-        let heldRegions = result.heldRegions ?? []
-        var remainder = report?.remainder(noWait: rotation.noWait, pausedRegions: heldRegions) ?? ResumeRemainder()
+        var remainder = report?.remainder(noWait: rotation.noWait) ?? ResumeRemainder()
         for warning in result.warnings { remainder.add(warning, isFailure: false) }
         if let failure = result.failure { remainder.add(failure, isFailure: true) }
         if let problem = result.backupProblem {

@@ -17,7 +17,7 @@ package struct RotationResume: AsyncParsableCommand {
             if you interrupt the command. Run it again to repeat those that have not succeeded.
 
             The exit status is 1 if a rotation stays dormant. Unless you pass --no-wait, it is also 1 if a rotation waits \
-            for its login or for a standby region.
+            for its login or for a standby region that is not paused.
 
             Example:
               conclave rotation resume --data-dir /var/lib/conclave

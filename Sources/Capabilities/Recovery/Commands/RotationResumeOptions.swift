@@ -32,6 +32,7 @@ struct RotationResumeOptions: ParsableArguments {
         output.takenOverCount = resumed.takenOverCount
         output.dormant = resumed.dormant
         output.functions = resumed.functions
+        output.pausedRegions = resumed.pausedRegions ?? []
         if withoutStandby {
             output.skippedRegions = resumed.unconfirmedRegions
         } else {
@@ -108,6 +109,7 @@ struct RotationResumeReport: Encodable {
     var dormant: [DormancyReport.Problem]?
     var awaitedRegions: [String]?
     var skippedRegions: [String]?
+    var pausedRegions: [String] = []
 
     var loginText: String {
         guard let problems = loginProblems else { return "" }
@@ -120,10 +122,9 @@ struct RotationResumeReport: Encodable {
                 ["LOGIN", "SECRET", "CAUSE"], problems.map { [$0.status.rawValue, $0.arn, $0.detail] })
     }
 
-    /// Says which rotations do not run yet. That is a failure, unless the operator has chosen not to wait for it.
-    ///
-    /// - Parameter pausedRegions: The regions that the operator has agreed to go on without.
-    func remainder(noWait: Bool, pausedRegions: [String] = []) -> ResumeRemainder {
+    /// Says which rotations do not run yet. That is a failure, unless the operator has chosen not to wait for them, or
+    /// they wait only for the resume of a paused region.
+    func remainder(noWait: Bool) -> ResumeRemainder {
         var remainder = ResumeRemainder()
         if let regions = awaitedRegions {
             remainder.add(

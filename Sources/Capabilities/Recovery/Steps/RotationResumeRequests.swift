@@ -27,6 +27,8 @@ struct ResumeRotationsRequest: AdminRequest {
         let dormant: [DormancyReport.Problem]?
         /// The standby regions that had not confirmed that they have not taken over; nil if there were none.
         let unconfirmedRegions: [String]?
+        /// The regions that cannot confirm that before they are resumed themselves. Release 0.13.0 omits it.
+        let pausedRegions: [String]?
     }
 
     static let path = ["resumeRotations"]
@@ -64,7 +66,8 @@ struct ResumeRotationsRequest: AdminRequest {
         return Report(
             overdue: overdue, deletedAt: deletionTime.map { String($0) }, loginCheckCount: loginCheckCount,
             takenOverCount: report?.resumedCount, functions: report?.functions, dormant: report?.problems,
-            unconfirmedRegions: unconfirmedRegions.isEmpty ? nil : unconfirmedRegions)
+            unconfirmedRegions: unconfirmedRegions.isEmpty ? nil : unconfirmedRegions,
+            pausedRegions: try store.pairedClusters().filter(\.isPaused).map(\.name))
     }
 
     /// Requests a check of every login while the cluster is paused, and afterwards of those that are still in doubt.
