@@ -83,7 +83,7 @@ struct ClusterFindings {
         guard let index = row.conflictIndex else { return nil }
         let recoveryAdvice =
             !status.hasAnsweringMajority
-            ? "If no majority is left, then choose the node whose writes shall count, and run conclave cluster recover on it."
+            ? "If no majority is left, then choose the node whose writes shall count, and run conclave cluster recover --dry-run on it."
             : "On another node, find the secrets with conclave audit search, and bring each back with conclave operator snapshot restore-secret. "
                 + "Then replace the node."
         return Finding(

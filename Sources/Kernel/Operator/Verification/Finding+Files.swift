@@ -32,7 +32,7 @@ extension ClusterFindings {
     /// Reports the nodes that wait for a leader to complete their logs.
     static func logFindings(_ rows: [ClusterStatus.NodeRow]) -> [Finding] {
         let hasLeader = rows.contains { $0.role == .leader }
-        let recover = "conclave cluster recover --data-dir ITS_DIRECTORY"
+        let recover = "conclave cluster recover --dry-run --data-dir ITS_DIRECTORY"
         let advice =
             if hasLeader {
                 "Wait until the node has caught up, and check its disk."
