@@ -128,7 +128,7 @@ def test_only_confirmation_asks_for_consent():
         "ValkeyConnection",
         "SetupQuestions",
     }
-    assert files_with(r"YesNoQuestion\.ask") == {"SecretEdit", "AssignmentLikeName"}
+    assert files_with(r"YesNoQuestion\.ask") == {"SecretEdit"}
     # Only the five released previews exit with status 0 without consent. Never extend this list.
     previews = [name for name, text in sources for _ in re.findall(r"\.(runOrPreview|warnIfImplicitPreview)\(", text)]
     assert sorted(previews) == sorted(
