@@ -297,7 +297,9 @@ def test_replaced_ca_is_reported_until_its_copies_are_updated(first):
     operate(first, "operator rotate-authority")
     operate(first, "operator rotate-authority --finish")
     for flags, copy in (("", "/etc/conclave/ca.pem"), ("--runner", "/etc/conclave-runner/ca.pem")):
-        assert re.search(f"Warning: .*{copy}", shell(first, f"conclave setup {flags}").stdout)
+        done = shell(first, f"conclave setup {flags}", check=False)
+        # Without the right CA, the node still serves, but the runner rotates nothing.
+        assert re.search(f"Warning: .*{copy}", done.stdout) and done.returncode == (1 if flags else 0)
         shell(first, f"conclave cluster authority --data-dir /var/lib/conclave >{copy}")
         assert "Warning" not in shell(first, f"conclave setup {flags}").stdout
     assert_rotates(first, created)

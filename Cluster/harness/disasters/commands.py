@@ -101,6 +101,9 @@ def undo(world: World, step: Step) -> str:
     run = partial(site.operate, *command, "--yes")
     # An undo rightly refuses an author without changes, a gap, and a moment before a successor's first snapshot.
     may_refuse = step["by"] or site.backup_faults or site.name != site.region
+    # It also refuses a prefix that no item has.
+    if step["prefix"] and not may_refuse:
+        may_refuse = "no name starts with" in site.operate(*command, "--dry-run").stderr
     result = run() if may_refuse else insist(world, "undo", run)
     world.coverage.command_ran("undo", result.status)
     after = world.reader.read(site).state

@@ -60,6 +60,10 @@ package struct DevCommand: AsyncParsableCommand {
         if let nodes, !(1...Self.nodesMax).contains(nodes) {
             throw CommandFailure("a cluster on one machine has 1 to \(Self.nodesMax) nodes, not \(nodes)")
         }
+        // ./Cluster/up passes the runner's options in any case.
+        if noRunner, !background, let option = functions.arguments.first {
+            throw CommandFailure("\(option) is for the runner, which --no-runner does not start; give only one of them")
+        }
         _ = try functions.read()
         // Closing the terminal stops the cluster, like Ctrl-C.
         let events = ProcessEvents(hangup: .stop)
@@ -70,14 +74,30 @@ package struct DevCommand: AsyncParsableCommand {
             do { return try await startInBackground(&cluster) } catch is CancellationError { throw ExitCode.failure }
         }
         for name in LocalNode.ignoredVariables {
-            FileHandles.printToStandardError("Warning: 'conclave dev' ignores \(name).")
+            FileHandles.warn("'conclave dev' ignores \(name).")
         }
+        try requireOptionsToDescribe(cluster)
         try cluster.lockFolder()
         var problem: (any Error)?
         do { try await serve(&cluster, devDirectory) } catch { problem = error }
         await cluster.stop()
         // A stop request while the nodes are starting is not an error.
         if let problem, !(problem is CancellationError) { throw problem }
+    }
+
+    /// Refuses options that an existing cluster would ignore.
+    private func requireOptionsToDescribe(_ cluster: LocalCluster) throws {
+        guard cluster.environment.exists else { return }
+        if let nodes, nodes < cluster.nodes.count {
+            throw CommandFailure(
+                "'\(cluster.folder)' has \(cluster.nodes.count) nodes, and none is removed; leave out --nodes, or choose another --directory"
+            )
+        }
+        if let accessKeyID, let key = try cluster.environment.rootKey(), key.accessKeyID != accessKeyID {
+            throw CommandFailure(
+                "the cluster in '\(cluster.folder)' has another root key; leave out --access-key-id, or choose another --directory"
+            )
+        }
     }
 
     private func serve(_ cluster: inout LocalCluster, _ devDirectory: DevDirectory) async throws {
@@ -101,9 +121,6 @@ package struct DevCommand: AsyncParsableCommand {
     private func start(_ cluster: inout LocalCluster, onCreated: (LocalCluster, AccessCredentials) async throws -> Void)
         async throws
     {
-        if let nodes, nodes < cluster.nodes.count {
-            FileHandles.print("the cluster has \(cluster.nodes.count) nodes, and none is removed\n")
-        }
         try await cluster.start(count: nodes ?? 1, account: account, accessKeyID: accessKeyID, onCreated: onCreated)
         await cluster.setRunner(options: noRunner ? nil : functions.arguments)
     }

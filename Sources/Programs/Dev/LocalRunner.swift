@@ -59,8 +59,8 @@ struct LocalRunner {
             unlink(noSandboxMarker)
             return
         }
-        FileHandles.printToStandardError(
-            "Warning: built-in rotation of database passwords cannot work here, nor can your own programs as functions. "
+        FileHandles.warn(
+            "built-in rotation of database passwords cannot work here, nor can your own programs as functions. "
                 + "\(problem)\nEverything else works. To rotate, give this machine what docs/use/functions.md#the-runner "
                 + "lists, and start again.")
         try TextFile.write(problem + "\n", to: noSandboxMarker)

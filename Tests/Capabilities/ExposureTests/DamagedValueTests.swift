@@ -60,7 +60,7 @@ struct DamagedValueTests {
         try scan.run()
         #expect(result.matches.map(\.arn) == [parameterARN])
         #expect(Set(result.notSearched.map(\.subject)) == Set(badRows + ["the secret 'bad-value' of 123456789012"]))
-        #expect(result.hasFailures)
+        #expect(result.notSearched.contains { $0.isFailure })
     }
 
     @Test func exposedValuesNameADamagedOneAndListTheOthers() {

@@ -190,12 +190,16 @@ def test_node_setting_overrides_the_switch_and_is_reported(cluster):
     assert "CONCLAVE_AUDIT" in finding["advice"]
     done = conclave("audit", "disable", "--data-dir", third.data)
     assert (
-        done.returncode == 0
+        done.returncode == 1
+        and "stays on for node 2;" in done.stderr
         and "Node 2 keeps recording: its own setting 'audit: true' wins" in done.stdout
         and "Node 1" not in done.stdout
     )
     requests = [read(node) for node in cluster.nodes]
-    assert switch(third, "on") == {1: ("follows", True), 2: ("own_setting", True), 3: ("own_setting", False)}
+    done = conclave("audit", "enable", "--data-dir", third.data, "--format", "json")
+    assert done.returncode == 1 and "stays off for node 3;" in done.stderr
+    states = {member["node"]: (member["state"], member["recording"]) for member in json.loads(done.stdout)["nodes"]}
+    assert states == {1: ("follows", True), 2: ("own_setting", True), 3: ("own_setting", False)}
     requests.append(read(third))
 
     third.stop()

@@ -61,7 +61,10 @@ def test_restores_the_latest_state_and_an_earlier_moment(backup: Backup) -> None
         assert f"from {span['from']} to {span['to']}" in refusal(backup.try_restore("--at", outside))
     assert "no time zone" in refusal(backup.try_restore("--at", "2026-01-31 12:00:00"))
 
-    alone = backup.try_restore("--format", "json")
+    whole = backup.try_restore("--format", "json")
+    assert json.loads(whole.stdout)["secrets"] == 2 and "Warning" not in whole.stderr
+    [snapshot] = backup.listing()["snapshots"]
+    alone = backup.try_restore("--format", "json", source=f"{backup.place}/{snapshot['file']}")
     assert json.loads(alone.stdout)["secrets"] == 0
     assert f"later changes, up to {span['to']}" in alone.stderr
 

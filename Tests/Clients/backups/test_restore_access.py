@@ -124,7 +124,9 @@ def value_and_key(node: Node, name: str) -> tuple[str, str | None]:
 @LONG
 def test_undo_drops_no_kms_key_unasked(backed_up: Node) -> None:
     since, cases = change_keys(backed_up)
-    items = undo(backed_up, since)
+    done = conclave(*undo_arguments(backed_up, since, "--yes", "--format", "json"))
+    assert done.returncode == 1 and "with a changed KMS key are not restored" in done.stderr
+    items = {item["name"]: item for item in json.loads(done.stdout)["items"]}
     for case in cases:
         if items[case.name]["action"] == "leave":
             assert "--kms-key" in notes(items[case.name]), case

@@ -210,6 +210,7 @@ def test_a_change_after_the_plan_is_kept(backed_up: Node) -> None:
         put(ssm, "/p", "newer")
         confirm()
         output = process.stdout.read()
+        assert process.wait() == 1 and "clients changed 3 of the items" in process.stderr.read()
     assert output.count("conflict") == 3 and "Restored 1 of 4." in output
     assert [secret_value(backed_up, name) for name in ("changed", "deleted", "unchanged")] == ["newer", "newer", "good"]
     assert parameter_value(backed_up, "/p") == "newer"

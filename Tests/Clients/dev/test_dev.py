@@ -101,6 +101,25 @@ def test_directory_can_be_reused_after_a_crash(dev: Callable[..., Dev], tmp_path
 
 
 @LONG
+def test_git_takes_no_file_of_a_cluster_and_ignored_options_are_refused(
+    dev: Callable[..., Dev], tmp_path: Path
+) -> None:
+    checkout = tmp_path / "checkout"
+    subprocess.run(["git", "init", "--quiet", checkout], check=True)
+    arguments = ("--directory", checkout / "cluster", "--no-runner")
+    assert dev(*arguments, "--nodes", "2").end() == 0
+    (checkout / "cluster" / "notes").write_text("the user's own")
+    status = subprocess.check_output(["git", "-C", checkout, "status", "--porcelain", "-uall"], text=True)
+    assert status == "?? cluster/notes\n"
+    for option, reason in (
+        ("--nodes=1", "none is removed"),
+        ("--access-key-id=AKIAANOTHERKEY123456", "another root key"),
+        ("--python=python3", "--no-runner does not start"),
+    ):
+        assert reason in refusal(conclave("dev", *arguments, option))
+
+
+@LONG
 def test_removed_node_is_reported_with_the_remedy(dev: Callable[..., Dev], tmp_path: Path) -> None:
     directory = tmp_path / "cluster"
     first = dev("--directory", directory, "--nodes", "3", "--no-runner")

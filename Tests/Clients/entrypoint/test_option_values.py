@@ -167,10 +167,14 @@ def test_undo_and_restore_understand_selections(backed_up):
     assert set(undo(node, since, "--dry-run", "--prefix=a/", "--prefix=b/")) == {"a/x", "b/x", "/a/p"}
     assert set(undo(node, since, "--dry-run", "--prefix=ssm:/a/", "--prefix=b/*")) == {"b/x", "/a/p"}
     caller = node.client(service="sts").get_caller_identity()["Arn"]
-    assert len(undo(node, since, "--dry-run", "--principal", caller, "--principal", caller + "x")) == 3
+    assert len(undo(node, since, "--dry-run", "--principal", caller, "--principal", "root")) == 3
+    mistyped = conclave(*undo_arguments(node, since, "--yes", "--principal", caller, "--principal", caller + "x"))
+    assert mistyped.returncode == 1 and f"no change is known to be by {caller}x," in mistyped.stderr
     assert conclave(*undo_arguments(node, since, "--dry-run")).stdout.endswith("Dry run: nothing was changed.\n")
-    said = conclave(*undo_arguments(node, since, "--dry-run", "--prefix=A/", "--prefix=b/", "--prefix=c/")).stderr
-    assert "no name starts with 'A/'" in said and said.count("no name starts") == 1
+    assert "no name starts with 'A/'" in refusal(
+        conclave(*undo_arguments(node, since, "--yes", "--prefix=b/", "--prefix=c/", "--prefix=A/"))
+    )
+    assert node.client().get_secret_value(SecretId="b/x")["SecretString"] == "bad"
     for prefix, reason in ("a/,b/", "repeat --prefix"), ("*", "is empty"), ("ssm:", "is empty"):
         assert reason in conclave(*undo_arguments(node, since, "--prefix", prefix)).stderr
     admin_output(node, "operator", "snapshot", "restore-secret", "ssm:/a/p", "--at", since, "--as", "ssm:/a/old")

@@ -39,7 +39,8 @@ def test_reports_name_their_period(server):
             assert period in run(*question, "--format", "csv").stderr
     assert "(in the last 7 days)" in run(*USAGE, "--unused", "--days", "7").stdout.splitlines()[0]
     for words in (USAGE, WHO_CAN):
-        assert "180d for months" in run(*words, f"{folder}/", "--since", "6m").stderr
+        ambiguous = run(*words, f"{folder}/", "--since", "6m")
+        assert ambiguous.returncode == 1 and "180d for months" in ambiguous.stderr
         assert "months" not in run(*words, f"{folder}/", "--since", "6min").stderr
     assert "months" not in run("audit", "search", "--since", "6m").stderr
 

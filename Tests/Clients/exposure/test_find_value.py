@@ -144,7 +144,7 @@ def test_searches_without_a_quorum_and_warns(tmp_path):
         for node in others:
             node.kill()
         done = find(survivor, "hunter2")
-        assert done.returncode == 0 and b"kept" in done.stdout and b"the latest writes" in done.stderr
+        assert done.returncode == 2 and b"kept" in done.stdout and b"the latest writes" in done.stderr
     finally:
         cluster.end()
 

@@ -82,7 +82,8 @@ def test_shares_entered_one_at_a_time_open_a_node(single_node, tmp_path):
     for given in ([], shares):
         stdout_of(run("operator", "check", "--data-dir", single_node.data, shares=given))
 
-    assert "has 1 of the 2 shares" in stdout_of(operator(single_node, "open", shares=shares[2:]))
+    first = operator(single_node, "open", shares=shares[2:])
+    assert first.returncode == 2 and "has 1 of the 2 shares" in first.stdout
     wrong = shares[0][:-1] + ("A" if shares[0][-1] != "A" else "B")
     for share, reason in (
         (shares[2], "entered already"),

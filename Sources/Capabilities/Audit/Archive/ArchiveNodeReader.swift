@@ -90,8 +90,8 @@ extension AuditArchive {
         let (objects, unrecognizedNames) = try await list(day: day)
         let objectsByNode = Dictionary(grouping: objects, by: \.node).sorted { $0.key < $1.key }
         if objectsByNode.count > Self.mergedNodesMax {
-            FileHandles.printToStandardError(
-                "Warning: \(objectsByNode.count) nodes have records of one day. They are read \(Self.mergedNodesMax) at a "
+            FileHandles.warn(
+                "\(objectsByNode.count) nodes have records of one day. They are read \(Self.mergedNodesMax) at a "
                     + "time, so an export is sorted by time only within each group.")
         }
         for start in stride(from: 0, to: objectsByNode.count, by: Self.mergedNodesMax) {

@@ -123,6 +123,7 @@ struct AuditCommands: AsyncParsableCommand {
             var reader = try await TrailReader(try options.connect(), command: "export")
             repeat {
                 let page = try await reader.run(search)
+                try page.gaps.requireKnownActions()
                 FileHandles.print(page.records.map { $0.cloudTrailEvent + "\n" }.joined())
                 reader.reportGaps(page.gaps)
                 search.nextToken = page.nextToken

@@ -57,6 +57,10 @@ struct AuditFilter: ParsableArguments {
         if !(secret + principal).isEmpty { FileHandles.printToStandardError(noMatchText) }
     }
 
+    private static func isAccount(_ text: String) -> Bool {
+        text.utf8.count == 12 && text.allSatisfy { $0.isASCII && $0.isNumber }
+    }
+
     private static func isMalformed(secret text: String) -> Bool {
         if text.contains(where: \.isWhitespace) { return true }
         guard text.hasPrefix("arn:"), !TextPattern.hasWildcard(text) else { return false }
@@ -68,10 +72,12 @@ struct AuditFilter: ParsableArguments {
     /// - Throws: If an option is invalid. This check runs before any node is contacted.
     func makeSearch(_ order: SearchAuditRecords.Order) throws -> SearchAuditRecords {
         let secret = secret.map { NameSelection($0).patternText }
-        for text in secret where Self.isMalformed(secret: text) {
-            FileHandles.printToStandardError(
-                "Warning: --secret \(text.debugDescription) is not a valid name or ARN; check its spaces, colons and region"
-            )
+        if let text = secret.first(where: Self.isMalformed) {
+            throw CommandFailure(
+                "--secret \(text.debugDescription) is not a valid name or ARN; check its spaces, colons and region")
+        }
+        if let text = account.first(where: { !Self.isAccount($0) }) {
+            throw CommandFailure("--account \(text.debugDescription) is not an account; give its 12 digits")
         }
         var search = SearchAuditRecords(
             principal: principal.first, secret: secret.first, action: action.first, outcome: outcome.first,

@@ -21,8 +21,8 @@ package struct PeriodOptions: ParsableArguments {
     package func bounds() throws -> (since: String, until: String?) {
         let start = try Moment(since ?? "30d", option: "--since")
         let end = try until.map { try Moment($0, option: "--until") }
-        if let since { Self.warnOfMonths(since, option: "--since") }
-        if let until { Self.warnOfMonths(until, option: "--until") }
+        if let since { try Self.refusePossibleMonths(since, option: "--since") }
+        if let until { try Self.refusePossibleMonths(until, option: "--until") }
         let now = WallClock.milliseconds
         if since == nil, let end, end.millisecondsSince1970(now: now) <= start.millisecondsSince1970(now: now) {
             throw CommandFailure("--until is before the default start, 30 days ago; give --since too")
@@ -35,13 +35,12 @@ package struct PeriodOptions: ParsableArguments {
         "since \(since)" + (until.map { ", before \($0)" } ?? "")
     }
 
-    /// A report is about months more often than about a few minutes.
-    private static func warnOfMonths(_ text: String, option: String) {
+    /// A report is about months more often than about a few minutes, and `--unused` would list nearly all.
+    private static func refusePossibleMonths(_ text: String, option: String) throws(CommandFailure) {
         guard text.trimmed.hasSuffix("m"), let count = Int(text.trimmed.dropLast()), (1...24).contains(count) else {
             return
         }
-        RawSetting(text: text, origin: option).warn(
-            "is not read as months, because m means minutes; write \(count)min for minutes, or \(count * 30)d for months"
-        )
+        throw CommandFailure(
+            "'\(text.trimmed)' (\(option)) is ambiguous; write \(count)min for minutes, or \(count * 30)d for months")
     }
 }

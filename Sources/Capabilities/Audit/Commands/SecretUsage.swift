@@ -79,7 +79,8 @@ package struct SecretUsage: AsyncParsableCommand {
             var found = try await summaries(of: query, &reader, &report)
             // A secret's name can end in a slash too, and takes precedence over the folder.
             if let text, text != pattern, found.contains(where: { $0.name == text }) {
-                RawSetting(text: text, origin: "SECRET").warn("is a secret's name; for the folder, write '\(text)*'")
+                FileHandles.warn(
+                    "'\(text.asOneLine)' (SECRET) is a secret's name; for the folder, write '\(text.asOneLine)*'.")
                 found.removeAll { $0.name != text }
             } else if pattern.map(TextPattern.hasWildcard) ?? true {
                 hasPattern = true

@@ -13,7 +13,7 @@ struct TrailSetting: Codable, Sendable {
     /// The names of operator commands and system events.
     let otherActions: [String]
 
-    /// Distinguishes a mistyped action from one that has no records. Only a hint: a search accepts any action name.
+    /// Distinguishes a mistyped action from one that has no records. The API accepts any name; the commands refuse.
     ///
     /// - Returns: A hint with similar names; nil if `text` is a known name or a pattern, or if the node did not supply
     ///   all names.

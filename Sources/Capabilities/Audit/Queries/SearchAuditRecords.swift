@@ -158,7 +158,7 @@ package struct SearchAuditRecords: TrailAdminQuery {
         await fill(&page, from: &search, query, limit: limit, for: viewer, in: client.overview.region)
 
         if nextToken == nil, page.records.isEmpty || actions != nil {
-            page.gaps.notes += try Self.values(action, actions).compactMap { client.trailSetting.typoHint(about: $0) }
+            page.gaps.add(typoHints: try Self.values(action, actions).compactMap(client.trailSetting.typoHint))
         }
         page.gaps.add(search, for: viewer)
         if nextToken == nil { page.gaps.checkedRegions = true }

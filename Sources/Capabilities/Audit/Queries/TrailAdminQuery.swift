@@ -66,6 +66,7 @@ package struct TrailReader {
         search.limit = min(count, SearchAuditRecords.limitMax)
         repeat {
             let page = try await run(search)
+            try page.gaps.requireKnownActions()
             reportGaps(page.gaps)
             records += page.records
             search.nextToken = page.nextToken
@@ -94,6 +95,8 @@ package struct TrailGaps: Codable, Sendable {
     private(set) var regions: [RegionGap]?
     /// True on a first page. Without it, clients of release 0.13.0 report every paired region as a gap.
     var checkedRegions: Bool?
+    /// Those of the ``notes`` that say that a searched action does not exist; nil if there are none.
+    private(set) var typoHints: [String]?
 
     package var hasMissingRecords: Bool { !missing.isEmpty || interruptions?.isEmpty == false || regions != nil }
     /// Whether a later search may find all the missing records.
@@ -102,6 +105,16 @@ package struct TrailGaps: Codable, Sendable {
         let regionSentences = (regions ?? []).map(\.sentence)
         return (notes + (interruptions ?? [])).filter { !regionSentences.contains($0) }
             + missing.map { "Records of node \($0.node) may be missing: \($0.reason)." } + regionSentences
+    }
+
+    mutating func add(typoHints hints: [String]) {
+        notes += hints
+        typoHints = hints.isEmpty ? nil : hints
+    }
+
+    /// Refuses an action that does not exist, since its empty result would read as "it never happened".
+    func requireKnownActions() throws(CommandFailure) {
+        if let typoHints { throw CommandFailure(typoHints.joined(separator: " ")) }
     }
 
     /// Adds what a search has left out.

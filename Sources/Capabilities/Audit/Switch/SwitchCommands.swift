@@ -7,7 +7,7 @@ extension AuditCommands {
         static let configuration = CommandConfiguration(
             commandName: "enable", abstract: "Make every node record its calls in the audit trail, without a restart.",
             discussion: """
-                Run it on any node. A node with its own setting 'audit' keeps that setting, and the command names the node.
+                Run it on any node. A node with its own setting 'audit' keeps that setting. If it differs, the exit status is 1.
 
                 Example:
                   conclave audit enable --data-dir /var/lib/conclave
@@ -22,7 +22,7 @@ extension AuditCommands {
         static let configuration = CommandConfiguration(
             commandName: "disable", abstract: "Make every node stop recording, without a restart. The records stay.",
             discussion: """
-                Run it on any node. A node with its own setting 'audit' keeps that setting, and the command names the node.
+                Run it on any node. A node with its own setting 'audit' keeps that setting. If it differs, the exit status is 1.
 
                 Example:
                   conclave audit disable --data-dir /var/lib/conclave
@@ -38,10 +38,8 @@ extension LocalNodeOptions {
     fileprivate func switchAudit(isOn: Bool) throws {
         try send(SetAuditSwitchRequest(isOn: isOn))
         let (report, json) = try sendKeepingJSON(AwaitAuditSwitchRequest())
-        if format == .json { FileHandles.print(json) } else { FileHandles.print(report.text) }
-        guard report.on == isOn else {
-            throw CommandFailure("somebody has switched the audit trail back meanwhile")
-        }
+        try CommandReport(nodeJSON: json, verbatim: ColouredText(report.text), failure: report.failure(wanting: isOn))
+            .print(as: format)
     }
 }
 
@@ -51,6 +49,16 @@ extension SwitchReport {
             on
             ? "The audit trail is on." : "The audit trail is off. Its records stay, and can be searched and verified."
         return ([headline] + nodes.compactMap(remark)).map { $0 + "\n" }.joined()
+    }
+
+    /// A node that has not confirmed is no failure, since it follows the switch as soon as it has caught up.
+    fileprivate func failure(wanting isOn: Bool) -> CommandFailure? {
+        guard on == isOn else { return CommandFailure("somebody has switched the audit trail back meanwhile") }
+        let contrary = nodes.filter { $0.state == .ownSetting && $0.recording != on }.map { "node \($0.node)" }
+        guard !contrary.isEmpty else { return nil }
+        return CommandFailure(
+            "the audit trail stays \(on ? "off" : "on") for \(contrary.listed()); remove the setting 'audit' or "
+                + "CONCLAVE_AUDIT there, and restart")
     }
 
     private func remark(on nodeReport: NodeReport) -> String? {

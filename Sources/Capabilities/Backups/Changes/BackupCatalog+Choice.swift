@@ -70,7 +70,7 @@ extension BackupCatalog {
     func unrestorableChangesWarning(after schedule: SnapshotName) -> String? {
         let later = allSeries.filter { $0.schedule.cluster == schedule.cluster && $0.schedule.start > schedule.start }
         return later.last { lacksFirstSnapshot($0) && !isCopy($0) }.map {
-            "Warning: the later backup series '\($0.name)' has no snapshot, so its changes up to \(end(of: $0).rfc3339) cannot be restored."
+            "the later backup series '\($0.name)' has no snapshot, so its changes up to \(end(of: $0).rfc3339) cannot be restored."
         }
     }
 
@@ -145,7 +145,7 @@ extension BackupCatalog {
         }
         let choices = histories.compactMap(describeChoice)
         guard !choices.isEmpty else { return nil }
-        return "Warning: this takes the backup series '\(chosen.name)'. The backup also has another history, which may "
+        return "this takes the backup series '\(chosen.name)'. The backup also has another history, which may "
             + "have other changes. For that one, name \(choices.joined(separator: ", or "))."
     }
 

@@ -40,8 +40,8 @@ extension BackupReplay {
             causes.append("the backup ends at \(end.rfc3339), which is ahead of this machine's clock")
         }
         guard !causes.isEmpty else { return }
-        FileHandles.printToStandardError(
-            "Warning: \(causes.joined(separator: ", and ")). \(time.rfc3339) is taken by the leader's clock, so check "
+        FileHandles.warn(
+            "\(causes.joined(separator: ", and ")). \(time.rfc3339) is taken by the leader's clock, so check "
                 + "that the result is the state that you mean.")
     }
 

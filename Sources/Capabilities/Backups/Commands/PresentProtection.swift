@@ -101,7 +101,7 @@ struct PresentProtection {
                 since: max(time, range.start), prefixes: [NameSelection(item.name)], principals: [])
             return try await BackupHistory.read(selection, from: reader, of: cluster)
         } catch {
-            FileHandles.printToStandardError("Warning: the later changes of '\(item.name)' cannot be read: \(error).")
+            FileHandles.warn("the later changes of '\(item.name)' cannot be read: \(error).")
             return nil
         }
     }

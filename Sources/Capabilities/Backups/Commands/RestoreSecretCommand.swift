@@ -55,6 +55,10 @@ extension SnapshotCommands {
             guard file != nil || at != nil else {
                 throw ValidationError("give a time with --at, or a snapshot with --from")
             }
+            if file == nil, let flag = s3.settingValues.keys.min() {
+                throw ValidationError(
+                    "--\(flag) needs --from; without that, the node reads its backup by its own settings")
+            }
         }
 
         var readsOperatorFiles: Bool { true }
@@ -83,7 +87,7 @@ extension SnapshotCommands {
                     "'\(name)' cannot move to its present KMS key: \(failure); "
                         + "to keep the backup's key, give --kms-key earlier")
             }
-            FileHandles.print(node.format == .json ? JSONText.line(result) : result.text)
+            try CommandReport(result, verbatim: ColouredText(result.text)).print(as: node.format)
         }
 
         /// - Returns: The saved state, and a phrase that names it in errors.
@@ -306,7 +310,7 @@ private struct RestoreResult: Encodable {
     }
 
     var text: String {
-        "Restored '\(name)' with \(versions) version\(versions == 1 ? "" : "s"): \(arn)\n"
+        "Restored '\(name)' with \(versions.counted("version")): \(arn)\n"
             + (notes ?? []).map { $0.prefix(1).uppercased() + $0.dropFirst() + ".\n" }.joined()
     }
 }

@@ -84,8 +84,8 @@ struct RestoreSource {
             point = .time(max(time, base.time))
         }
         if series.segments.isEmpty, series.bases.isEmpty {
-            FileHandles.printToStandardError(
-                "Warning: '\(catalog.reader.address)' has no shipped changes, so only a snapshot is restored. "
+            FileHandles.warn(
+                "'\(catalog.reader.address)' has no shipped changes, so only a snapshot is restored. "
                     + "A copy of a backup needs the folder 'changes' too.")
         }
         var sealedKeyrings: [SealedKeyring] = []
@@ -194,7 +194,7 @@ struct RestoreSource {
         } catch let interruption as BackupReplay.Interruption {
             let remedy =
                 interruption.restorableUntil.map { "give --at \($0.rfc3339)" }
-                ?? "leave out --at for the snapshot alone"
+                ?? "restore the snapshot alone: give its address, \(replay.snapshot.address.shellQuoted), and no --at"
             throw CommandFailure("\(interruption); if you have no other copy of that file, \(remedy)")
         }
     }

@@ -83,9 +83,16 @@ extension SnapshotCommands {
         @OptionGroup var options: AdminQueryOptions
         @OptionGroup(title: S3Options.title) var s3: S3Options
 
+        func validate() throws {
+            if address == nil, let flag = s3.settingValues.keys.min() {
+                throw ValidationError(
+                    "--\(flag) needs an address; give s3://BUCKET/PREFIX too, or leave it out to ask the node")
+            }
+        }
+
         func run() async throws {
             let listing = if let address { try await list(address) } else { try await listFromNode() }
-            FileHandles.print(options.format == .json ? JSONText.line(listing) : text(listing))
+            try CommandReport(listing, verbatim: ColouredText(text(listing))).print(as: options.format)
         }
 
         private func list(_ address: String) async throws -> ListSnapshots.Answer {

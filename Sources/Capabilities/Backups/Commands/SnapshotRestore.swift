@@ -32,7 +32,7 @@ extension SnapshotCommands {
                 commandName: "restore",
                 abstract: "Make the first node of a new cluster from a backup, on any machine.",
                 discussion: """
-                    With --at, the changes that a schedule has shipped are replayed onto its snapshot. Secrets, access keys and the certificate \
+                    From a directory or a prefix, or with --at, the changes that a schedule has shipped are replayed onto its snapshot. Secrets, access keys and the certificate \
                     authority are as they were then; what changed later is lost, and what was deleted later is back. With a time, the command lists the \
                     access keys, rights and rotations that it has undone. Nodes of the old cluster do \
                     not belong to the new one: let new ones join. The new node goes on with the seal that has opened the backup, and with those \
@@ -55,7 +55,7 @@ extension SnapshotCommands {
             name: .customLong("at"),
             help: ArgumentHelp(
                 "The moment to restore: latest, a time like 2026-01-31T12:00:00Z, or a duration like 10m before now. "
-                    + "(default: the snapshot alone)", valueName: "time"))
+                    + "(default: latest, or for one snapshot that snapshot alone)", valueName: "time"))
         var moment: String?
 
         @Flag(
@@ -77,7 +77,7 @@ extension SnapshotCommands {
         var nodeDirectory: DataDirectory? { get throws { try DataDirectory(flag: dataDir) } }
 
         func run() async throws {
-            let point = try moment.map { try RestorePoint($0, option: "--at") }
+            var point = try moment.map { try RestorePoint($0, option: "--at") }
             guard point == nil || !isSalvage else {
                 throw CommandFailure("--salvage reads one file, and cannot be combined with --at")
             }
@@ -106,6 +106,7 @@ extension SnapshotCommands {
                         + (isLeftover
                             ? ", or, if an interrupted restore left this one, delete all but its seal key" : ""))
             }
+            if point == nil, !isSalvage, await arguments.source.isBackupWithChanges() { point = .latest }
             let source =
                 if let point {
                     try await RestoreSource(
@@ -151,14 +152,16 @@ extension SnapshotCommands {
             restored.undone = await source.laterChanges?.undoneChanges(
                 of: store, at: restored.index, scratchDirectory: directory.path,
                 itemsMax: isText ? UndoneChanges.textItemsMax : .max)
-            if let warning = restored.undone?.warning { FileHandles.printToStandardError(warning) }
-            guard isText else { return FileHandles.print(JSONText.line(restored)) }
-            if isSetupStep { return FileHandles.print((restored.undone?.text ?? "") + pausedText(regions)) }
-            FileHandles.print(
-                (restored.undone?.text ?? "")
-                    + nextSteps(
-                        after: restored, as: node, in: directory, keyFile: serviceKeyPath ?? sealPath,
-                        pausedRegions: regions))
+            let advice =
+                isSetupStep
+                ? pausedText(regions)
+                : nextSteps(
+                    after: restored, as: node, in: directory, keyFile: serviceKeyPath ?? sealPath,
+                    pausedRegions: regions)
+            try CommandReport(
+                restored, verbatim: ColouredText((restored.undone?.text ?? "") + advice),
+                warnings: [restored.undone?.warning].compactMap(\.self)
+            ).print(as: arguments.format)
         }
 
         private func pausedText(_ regions: [String]) -> String {
@@ -280,14 +283,14 @@ extension SnapshotCommands {
                 guard let restoredTo else { return "Restored \(snapshot.summaryText)\n" }
                 let entryCount = index - snapshot.index
                 return
-                    "Restored the state of \(restoredTo): \(secrets) \(secrets == 1 ? "secret" : "secrets") of cluster "
-                    + "\(clusterId), region \(region), from '\(snapshot.file)' and \(entryCount) later log "
+                    "Restored the state of \(restoredTo): \(Int(secrets).counted("secret")) of cluster \(clusterId), "
+                    + "region \(region), from '\(snapshot.file)' and \(entryCount) later log "
                     + "\(entryCount == 1 ? "entry" : "entries").\n"
             }
 
             var salvageText: String {
                 let list = (lost ?? []).map { "  \($0.subject.asOneLine): \($0.text.asOneLine)\n" }.joined()
-                return "Salvaged \(secrets) \(secrets == 1 ? "secret" : "secrets"). "
+                return "Salvaged \(Int(secrets).counted("secret")). "
                     + (list.isEmpty ? "No loss was found.\n" : "Losses:\n" + list) + (backup?.text ?? "")
             }
         }

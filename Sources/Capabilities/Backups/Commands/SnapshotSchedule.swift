@@ -49,10 +49,9 @@ extension SnapshotCommands {
             }
             if interval != nil || isContinuous != nil { try changeSchedule() }
             let (status, json) = try node.sendKeepingJSON(GetBackupStatusRequest())
-            if interval != nil, status.isCopy == true {
-                FileHandles.printToStandardError("Warning: \(ScheduleSettings.copyWarning)")
-            }
-            if node.format == .json { FileHandles.print(json) } else { FileHandles.print(status.text) }
+            let warnings = interval != nil && status.isCopy == true ? [ScheduleSettings.copyWarning] : []
+            try CommandReport(nodeJSON: json, verbatim: ColouredText(status.text), warnings: warnings).print(
+                as: node.format)
         }
 
         private func changeSchedule() throws {

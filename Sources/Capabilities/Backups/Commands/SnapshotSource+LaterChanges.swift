@@ -4,6 +4,17 @@ internal import RecoveryRules
 internal import State
 
 extension SnapshotSource {
+    /// Whether the text names a whole backup, in which shipped changes follow the snapshots.
+    ///
+    /// False too if they cannot be listed, so that the snapshot can still be restored. ``warnOfChanges(after:_:schema:)``
+    /// then says why.
+    func isBackupWithChanges() async -> Bool {
+        guard let (store, name) = try? locate(scratchDirectory: "."), name == nil,
+            let catalog = try? await BackupCatalog(store, cluster: nil)
+        else { return false }
+        return catalog.latestSeries?.segments.isEmpty == false
+    }
+
     /// Warns if the store has changes that a restore of the snapshot alone leaves out.
     func warnOfChanges(after snapshot: LocalSnapshot, _ backup: Backup, schema: Schema) async {
         var facts = RecoveryFacts(.restore, .planning)
@@ -15,11 +26,11 @@ extension SnapshotSource {
         } catch { (facts.backup, detail) = (.unavailable, "\(error)") }
         switch facts.nextStep {
         case .offerRestore:
-            FileHandles.printToStandardError(
-                "Warning: the backup has later changes, up to \(detail), which this restore leaves out. "
+            FileHandles.warn(
+                "the backup has later changes, up to \(detail), which this restore leaves out. "
                     + "To have them, restore with --at latest.")
         case .warn:
-            FileHandles.printToStandardError("Warning: it is not known whether the backup has later changes: \(detail)")
+            FileHandles.warn("it is not known whether the backup has later changes: \(detail)")
         default: break
         }
     }

@@ -62,11 +62,11 @@ struct SnapshotSource {
         }
         if point == .latest, let warning = catalog.unrestorableChangesWarning(after: schedule) {
             progress.end()
-            FileHandles.printToStandardError(warning)
+            FileHandles.warn(warning)
         }
         if point == .latest, name == nil, let warning = catalog.otherHistoryWarning(beside: schedule) {
             progress.end()
-            FileHandles.printToStandardError(warning)
+            FileHandles.warn(warning)
         }
         return (catalog, snapshot, catalog.series(of: schedule))
     }
@@ -123,19 +123,19 @@ struct SnapshotSource {
         if let schedule = SnapshotName(of: name), catalog.allSeries.contains(where: { $0.writerLabel != nil }),
             let warning = catalog.otherHistoryWarning(beside: schedule)
         {
-            FileHandles.printToStandardError(warning)
+            FileHandles.warn(warning)
         }
         let address = store.address(of: name)
         if !catalog.intactSnapshots.contains(name) {
-            FileHandles.printToStandardError(
-                "Warning: '\(address)' does not have the size with which it was saved. With --at latest, a restore starts from an older snapshot."
+            FileHandles.warn(
+                "'\(address)' does not have the size with which it was saved. With --at latest, a restore starts from an older snapshot."
             )
         }
         if let savedAt = SnapshotName.savedAt(name),
             savedAt > WallClock.now.adding(milliseconds: CommitTimes.skewTolerance)
         {
-            FileHandles.printToStandardError(
-                "Warning: '\(address)' is dated ahead of this machine's clock, so it may not be the newest snapshot.")
+            FileHandles.warn(
+                "'\(address)' is dated ahead of this machine's clock, so it may not be the newest snapshot.")
         }
         var snapshot = try await store.fetch(name)
         snapshot.chosenFrom = catalog

@@ -84,17 +84,21 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
         try requireUnambiguousPrincipals(planner.history)
         let selection = planner.selection
         var report = try makeReport(planner)
-        try warnOfUnmatchedOptions(planner.history)
-        if node.format == .text { FileHandles.print(report.planText) }
-        if node.format == .text, confirmation.isDryRun { FileHandles.print("Dry run: nothing was changed.\n") }
-        guard !confirmation.isDryRun, report.writeCount > 0 else {
-            if !confirmation.isDryRun, UndoCheckpoint.read(in: directory)?.since == selection.since {
+        try requireMatchingPrefixes(planner.history)
+        // The plan comes first, since its rows may say why an author is not known.
+        let unknownAuthors = try unknownAuthorsFailure(planner.history)
+        guard unknownAuthors == nil, !confirmation.isDryRun, report.writeCount > 0 else {
+            let isFinal = unknownAuthors == nil && !confirmation.isDryRun
+            if isFinal, UndoCheckpoint.read(in: directory)?.since == selection.since {
                 try UndoCheckpoint.remove(in: directory)
             }
-            if node.format == .json { FileHandles.print(JSONText.line(report)) }
-            if report.writeCount == 0 { try requireMatchingAuthor(planner) }
-            return
+            let text = report.planText + (confirmation.isDryRun ? "Dry run: nothing was changed.\n" : "")
+            return try CommandReport(
+                report, verbatim: ColouredText(text), failure: isFinal ? report.failure : unknownAuthors
+            )
+            .print(as: node.format)
         }
+        if node.format == .text { FileHandles.print(report.planText) }
         guard try confirmation.confirm(typing: "undo", node.format) else { return }
 
         // Reads the keys again, since they may have been rotated while the command waited.
@@ -106,23 +110,11 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
         let interruption = await write(&report, planner, with: writer)
         // Before printing, which may fail.
         if interruption == nil { try UndoCheckpoint.remove(in: directory) }
-        FileHandles.print(node.format == .json ? JSONText.line(report) : report.resultText)
-        if let interruption {
-            throw CommandFailure(
-                "the undo stopped: \(interruption); to finish it, run it again with --since \(report.since)")
+        let stop = interruption.map {
+            CommandFailure("the undo stopped: \($0); to finish it, run it again with --since \(report.since)")
         }
-        let failureCount = report.count(of: .failed)
-        guard failureCount == 0 else {
-            throw CommandFailure(
-                "the cluster refused \(failureCount) of the items; remove the cause, and run this again with --since \(report.since)"
-            )
-        }
-        let partialCount = report.count(of: .partial)
-        guard partialCount == 0 else {
-            throw CommandFailure(
-                "clients changed \(partialCount) of the secrets while they were restored; "
-                    + "for a new plan, run this again with --since \(report.since)")
-        }
+        try CommandReport(report, verbatim: ColouredText(report.resultText), failure: stop ?? report.failure)
+            .print(as: node.format)
     }
 
     // MARK: Planning
@@ -131,7 +123,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
     private func resumedTime(in directory: String, at now: Timestamp) -> Timestamp? {
         guard let checkpoint = UndoCheckpoint.read(in: directory) else { return nil }
         guard checkpoint.options == checkpointOptions, checkpoint.isRecent(at: now) else {
-            warn("an undo with --since \(checkpoint.since.rfc3339) did not finish")
+            FileHandles.warn("an undo with --since \(checkpoint.since.rfc3339) did not finish.")
             return nil
         }
         FileHandles.printToStandardError("Continuing the interrupted undo back to \(checkpoint.since.rfc3339).")
@@ -146,7 +138,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
         } catch  where error is CommandFailure || error is BackupReplay.Interruption {
             throw CommandFailure("\(error); to undo what the version history still has, add --versions-only")
         }
-        warn((versionsOnly ? "" : "the cluster has no continuous backup: ") + VersionHistory.limits)
+        FileHandles.warn((versionsOnly ? "" : "the cluster has no continuous backup: ") + VersionHistory.limits + ".")
         return try VersionHistory(selection, in: try cluster.currentState())
     }
 
@@ -159,15 +151,14 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
             $0.key < $1.key
         }
         var differences: [Difference] = []
-        var undecidedCount = 0
         for (number, (_, id)) in items.enumerated() {
             progress.update("Planning", done: number, of: items.count)
             guard let plan = try planner.plan(for: id) else { continue }
             report.items.append(
                 UndoReport.Item(
-                    id: id, action: plan.action, restores: plan.restored, notes: plan.notes, evicts: plan.evictedVersion
+                    id: id, action: plan.action, restores: plan.restored, notes: plan.notes,
+                    evicts: plan.evictedVersion, needsKeyChoice: plan.needsKeyChoice
                 ))
-            if plan.needsKeyChoice { undecidedCount += 1 }
             guard !plan.widenedAttributes.isEmpty else { continue }
             differences.append(
                 Difference(
@@ -175,9 +166,6 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
                     attributes: plan.widenedAttributes, effects: [.accessMayWiden]))
         }
         progress.end()
-        if undecidedCount > 0 {
-            warn("the KMS key of \(undecidedCount) of the items has changed; to restore them, choose with --kms-key")
-        }
         report.differences = differences.isEmpty ? nil : differences
         let changedReplicas = try planner.changedReplicas()
         report.changedReplicas = changedReplicas.isEmpty ? nil : changedReplicas
@@ -197,35 +185,31 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand, NodeFilesCommand {
         }
     }
 
-    /// Names each prefix that selects no item, changed or not, and each of several principals without a change.
-    private func warnOfUnmatchedOptions(_ history: any ChangeHistory) throws {
+    /// Refuses a prefix that selects no item, changed or not.
+    private func requireMatchingPrefixes(_ history: any ChangeHistory) throws {
         var unmatched = history.selection.prefixes
         for item in history.items { unmatched.removeAll(where: item.hasPrefix) }
         if !unmatched.isEmpty {
             let allItems = try ItemID.all(changedAfter: Timestamp(millisecondsSince1970: 0), in: history.currentState)
             for item in allItems { unmatched.removeAll(where: item.hasPrefix) }
         }
-        for prefix in unmatched { warn(prefix.noMatchWarning) }
-        guard principal.count > 1 else { return }
-        let authors = try history.authors()
-        for name in principal where !authors.contains(where: { UndoSelection.matches(author: $0, principal: name) }) {
-            warn("no change is known to be by \(name)")
+        guard let prefix = unmatched.first else { return }
+        throw CommandFailure("nothing was changed, since \(prefix.noMatchWarning)")
+    }
+
+    /// Returns the refusal of principals that have changed nothing while others have. They are probably mistyped.
+    private func unknownAuthorsFailure(_ history: any ChangeHistory) throws -> CommandFailure? {
+        guard !principal.isEmpty else { return nil }
+        let authors = try history.authors().sorted()
+        let unknown = principal.filter { name in
+            !authors.contains { UndoSelection.matches(author: $0, principal: name) }
         }
+        guard !authors.isEmpty, !unknown.isEmpty else { return nil }
+        return CommandFailure(
+            "no change is known to be by \(unknown.joined(separator: " or ")), so nothing was changed; correct that "
+                + "--principal\(unknown.count < principal.count ? ", or leave it out" : ""). "
+                + "The known authors are \(authors.listed(atMost: 10))")
     }
-
-    /// Fails if there are changes, but none by the principal, which is then probably mistyped.
-    private func requireMatchingAuthor(_ planner: UndoPlanner) throws {
-        guard !principal.isEmpty else { return }
-        let authors = try planner.history.authors().sorted()
-        guard !authors.isEmpty, !authors.contains(where: planner.selection.includes(author:)) else { return }
-        let listed = authors.prefix(10)
-        throw CommandFailure(
-            "no change is known to be by \(principal.joined(separator: " or ")); check --principal. The known authors are "
-                + listed.joined(separator: ", ")
-                + (authors.count > listed.count ? " and \(authors.count - listed.count) more" : ""))
-    }
-
-    private func warn(_ message: String) { FileHandles.printToStandardError("Warning: \(message).") }
 
     // MARK: Writing
 

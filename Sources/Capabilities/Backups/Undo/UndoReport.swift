@@ -21,6 +21,8 @@ struct UndoReport: Encodable {
         let restores: [String]
         let notes: [String]
         let evicts: String?
+        /// Whether the item is left alone until the operator gives `--kms-key`.
+        var needsKeyChoice = false
         var result: Result?
         var error: String?
 
@@ -56,6 +58,25 @@ struct UndoReport: Encodable {
     var writeCount: Int { items.count { $0.action != .leave } }
 
     func count(of result: Result) -> Int { items.count { $0.result == result } }
+
+    /// Says what an undo that has run to its end has not restored; nil if it has restored all that it can.
+    var failure: CommandFailure? {
+        let again = "run this again with --since \(since)"
+        let undecidedCount = items.count(where: \.needsKeyChoice)
+        let changedCount = count(of: .conflict) + count(of: .partial)
+        if count(of: .failed) > 0 {
+            return CommandFailure(
+                "the cluster refused \(count(of: .failed)) of the items; remove the cause, and \(again)")
+        }
+        if changedCount > 0 {
+            return CommandFailure(
+                "clients changed \(changedCount) of the items during the undo; for a new plan, \(again)")
+        }
+        guard undecidedCount > 0 else { return nil }
+        return CommandFailure(
+            "\(undecidedCount.counted("item")) with a changed KMS key \(undecidedCount == 1 ? "is" : "are") not restored; "
+                + "\(again), and --kms-key earlier or --kms-key present")
+    }
 
     var planText: String {
         let replicaLines = (changedReplicas ?? []).map {

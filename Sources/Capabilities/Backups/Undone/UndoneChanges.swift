@@ -62,7 +62,7 @@ struct UndoneChanges: Encodable {
 
     var warning: String? {
         incompleteReason.map {
-            "Warning: the restore is complete, but what it has undone is known only up to \(listedUntil): \($0.asOneLine). "
+            "the restore is complete, but what it has undone is known only up to \(listedUntil): \($0.asOneLine). "
                 + "Access keys and rights that were revoked after that work again; look for them in the audit trail."
         }
     }

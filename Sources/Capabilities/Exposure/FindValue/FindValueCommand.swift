@@ -17,8 +17,7 @@ struct FindValueCommand: ParsableCommand {
             accounts of this region, including JSON members and longer texts such as connection URLs. The search does \
             not count as a read, and its audit record does not contain the value.
 
-            The exit status is 0 if the value was found, 1 if it was not, and 2 if the search failed, could not \
-            read a secret or parameter, or found nothing and was incomplete.
+            The exit status is 0 if the value was found, 1 if it was not, and 2 if the search failed or was incomplete.
 
             Example:
               conclave operator find-value < leaked.txt
@@ -50,12 +49,11 @@ struct FindValueCommand: ParsableCommand {
             FileHandles.printError(error)
             throw Self.failed
         }
-        FileHandles.print(node.format == .json ? JSONText.line(result) : Self.text(of: result))
-        for omission in result.notSearched {
-            FileHandles.printToStandardError("Warning: did not search \(omission.subject): \(omission.reason).")
-        }
-        if result.hasFailures { throw Self.failed }
-        if result.matches.isEmpty { throw result.notSearched.isEmpty ? Self.notFound : Self.failed }
+        let warnings = result.notSearched.map { "did not search \($0.subject): \($0.reason)." }
+        try CommandReport(result, verbatim: ColouredText(Self.text(of: result)), warnings: warnings).print(
+            as: node.format)
+        guard result.notSearched.isEmpty else { throw Self.failed }
+        if result.matches.isEmpty { throw Self.notFound }
     }
 
     private static func search(for value: SecretBytes, on node: AdminClient) throws -> ValueSearchResult {
@@ -94,7 +92,7 @@ struct FindValueCommand: ParsableCommand {
             rows.isEmpty
             ? "The value was not found. "
             : TextTable.text(["ACCOUNT", "NAME", "MEMBER", "MATCH", "VERSION", "CURRENT", "NOTE"], rows)
-        text += "Searched \(result.searchedVersions) version\(result.searchedVersions == 1 ? "" : "s").\n"
+        text += "Searched \(result.searchedVersions.counted("version")).\n"
         if !result.matches.contains(where: \.isCurrent) {
             text += (result.coverage ?? []).map { $0 + "\n" }.joined()
             text += "If the input is a whole URL or file, also search for the password alone.\n"

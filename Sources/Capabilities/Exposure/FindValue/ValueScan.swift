@@ -37,8 +37,6 @@ struct ValueSearchResult: Codable {
     var otherRegions: [String]?
     /// Sentences that say what the node searches, and what it does not. Set only in the last part.
     var coverage: [String]?
-
-    var hasFailures: Bool { notSearched.contains(where: \.isFailure) }
 }
 
 /// Decrypts every version of every secret and parameter, and looks for a value in it. Blocks its thread.

@@ -39,7 +39,7 @@ struct OperatorOpen: ParsableCommand {
         commandName: "open", abstract: "Open the node on this machine, which is sealed or closed.",
         discussion: """
             Without shares the node tries its unattended seals. The node keeps entered shares until it has enough, so each holder may run \
-            this command separately.
+            this command separately. The exit status is 2 while the node needs more shares.
 
             Example:
               conclave operator open --shares --data-dir /var/lib/conclave
@@ -63,8 +63,8 @@ struct OperatorOpen: ParsableCommand {
         }
         state.recipient = nil
         let progress = state.shares.map { "; \($0.summary)" } ?? ""
-        FileHandles.print(
-            node.format == .json ? JSONText.line(state) : "The node is \(state.status.rawValue)\(progress).\n")
+        try CommandReport(state, verbatim: "The node is \(state.status.rawValue)\(progress).\n").print(as: node.format)
+        if state.status != .open { throw ExitCode(2) }
     }
 }
 

@@ -126,7 +126,7 @@ struct InstalledNode {
         struct Seal: Decodable { let name: String }
         // A run may be killed before it records its key. Such a key cannot be told from one of the operator's.
         for key in try accounts().first(where: { $0.account == founding.account })?.rootKeys ?? [] where key.isActive {
-            MachineChecks.warn(
+            FileHandles.warn(
                 "the root key \(key.id) is active too; unless you created it, nobody has its secret, so run: "
                     + commandLine("operator account root-key \(founding.account) --disable \(key.id)"))
         }

@@ -18,12 +18,10 @@ enum MachineChecks {
     private static let advisedFreeGiB = 4
     private static let bucketTimeout = Swift.Duration.seconds(10)
 
-    static func warn(_ text: String) { FileHandles.printToStandardError("Warning: \(text)") }
-
     static func checkClock() {
         let answer = try? SystemdService.run(["timedatectl", "show", "--property=NTPSynchronized", "--value"])
         if answer?.unwipedString.trimmed != "yes" {
-            warn("timedatectl does not report a synchronized clock; run a time service, such as chrony")
+            FileHandles.warn("timedatectl does not report a synchronized clock; run a time service, such as chrony")
         }
     }
 
@@ -45,7 +43,7 @@ enum MachineChecks {
                 "'\(path)' has only \(free >> 20) MiB free, so the cluster would refuse writes; make room")
         }
         if free >> 30 < advisedFreeGiB {
-            warn("'\(path)' has only \(free >> 20) MiB free; plan for \(advisedFreeGiB) GiB")
+            FileHandles.warn("'\(path)' has only \(free >> 20) MiB free; plan for \(advisedFreeGiB) GiB")
         }
     }
 
@@ -74,7 +72,7 @@ enum MachineChecks {
             throw CommandFailure("the name '\(host)' does not resolve; add it to DNS, or give --host an address")
         }
         guard let channel = try? await listen(host, 0) else {
-            return warn("'\(host)' is not an address of this machine, which is right only behind NAT")
+            return FileHandles.warn("'\(host)' is not an address of this machine, which is right only behind NAT")
         }
         try await channel.close()
     }
@@ -114,7 +112,7 @@ enum MachineChecks {
         } catch {
             let problem = "cannot list '\(address)' (\(error)); check the bucket, its credentials and the --s3 flags"
             if isRequired { throw CommandFailure(problem) }
-            warn(problem)
+            FileHandles.warn(problem)
         }
     }
 
@@ -134,10 +132,10 @@ enum MachineChecks {
             let problem = "strict clients reject '\(files.certificate)' (\(error))"
             // Many clients are more lenient than this check, so the operator's explicit choice stands.
             guard ca != nil else { throw CommandFailure("\(problem); name its CA with --ca-bundle") }
-            warn(problem)
+            FileHandles.warn(problem)
         }
         for name in names where chain.first?.covers(host: name) == false {
-            warn("'\(files.certificate)' lacks the name '\(name)', so clients cannot call the node by it")
+            FileHandles.warn("'\(files.certificate)' lacks the name '\(name)', so clients cannot call the node by it")
         }
     }
 

@@ -8,9 +8,9 @@ extension NodeSetup {
     func planBackupPlace(_ settings: [String: String], _ plan: inout SetupPlan) throws {
         guard let path = settings["snapshot-directory"] else {
             if settings["snapshot-url"] == nil {
-                MachineChecks.warn("the node has no place for backups; they need snapshot-directory or snapshot-url")
+                FileHandles.warn("the node has no place for backups; they need snapshot-directory or snapshot-url")
             } else if settings["s3-credentials-file"] == nil, settings["s3-role-arn"] == nil {
-                MachineChecks.warn(
+                FileHandles.warn(
                     "the service does not inherit your AWS variables; backups may need s3-credentials-file")
             }
             return
@@ -21,7 +21,7 @@ extension NodeSetup {
         }
         do { try planAccess(toBackup: path, &plan) } catch  where options.role != .create {
             // An outage of the share must not block the replacement of a node.
-            MachineChecks.warn("this node cannot save backups yet: \(error)")
+            FileHandles.warn("this node cannot save backups yet: \(error)")
         }
         try BackupDropIn.plan(for: path, at: location, &plan)
     }
@@ -33,7 +33,7 @@ extension NodeSetup {
             throw CommandFailure("cannot use '\(path)' (\(error)); mount the nodes' shared backup directory there")
         }
         if options.role == .create, Self.isEmpty(path) == false {
-            MachineChecks.warn("'\(path)' is not empty; to go on with the backups of a lost cluster, use --restore")
+            FileHandles.warn("'\(path)' is not empty; to go on with the backups of a lost cluster, use --restore")
         }
         let isNamed = options.settings.settingValues["snapshot-directory"] != nil
         try planWriteAccess(to: path, mayChangeOwner: isNamed && options.role != .restore, &plan)

@@ -43,7 +43,7 @@ extension NodeSetup {
         try MachineChecks.checkDisk(settings)
         MachineChecks.checkClock()
         if given["proxy-protocol-from"] != nil, given["ops-listen"] == nil {
-            MachineChecks.warn("the load balancer has no port for its health check; give --ops-listen 0.0.0.0:9100")
+            FileHandles.warn("the load balancer has no port for its health check; give --ops-listen 0.0.0.0:9100")
         }
         try planBackupPlace(given, &plan)
         try await MachineChecks.checkBucket(given, isRequired: token == nil)

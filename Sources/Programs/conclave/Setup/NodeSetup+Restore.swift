@@ -54,12 +54,12 @@ extension NodeSetup {
             throw CommandFailure("--restore needs the backup; give --snapshot-directory or --snapshot-url")
         }
         if !options.restore.isLatest {
-            MachineChecks.warn(
+            FileHandles.warn(
                 "access keys and rights that were revoked after that time work again once the node serves; keep clients "
                     + "away until you have revoked those that the restore lists")
         }
         if settings["tls-names"] ?? settings["tls-certificate-file"] == nil {
-            MachineChecks.warn(
+            FileHandles.warn(
                 "the backup has no settings of nodes; if clients call a public name, give --tls-names as for --create")
         }
         // The package's directory is not named, so that the node is sealed with this machine's key.

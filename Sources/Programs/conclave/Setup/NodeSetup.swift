@@ -67,7 +67,7 @@ struct NodeSetup {
         try await plan.perform()
         let members = try node.members()
         if let predecessor = members.predecessor {
-            MachineChecks.warn(
+            FileHandles.warn(
                 "the lost node \(predecessor.id) had this address; remove it with: "
                     + node.commandLine("cluster replace --node \(predecessor.id) --with \(members.node)"))
         }
@@ -116,7 +116,7 @@ struct NodeSetup {
 
     private func checkTokenIsOfCluster(of node: InstalledNode) throws {
         guard let cluster = try? node.members().clusterId else {
-            return MachineChecks.warn("this machine is a node already, so the token is not used")
+            return FileHandles.warn("this machine is a node already, so the token is not used")
         }
         guard try options.readToken().details.cluster == cluster else {
             throw CommandFailure("this machine is a node of another cluster than the token's; \(startOverAdvice)")
@@ -132,7 +132,7 @@ struct NodeSetup {
         func isCurrent() -> Bool { node.caFile != nil && (try? TextFile.read(path)) == (try? node.clientCA()) }
         if directory.hasNode, isCurrent() { return }
         guard isUnfinished || node.caFile == nil else {
-            return MachineChecks.warn(
+            return FileHandles.warn(
                 "'\(path)' is not the cluster's current CA; to renew it, delete it and run setup again")
         }
         if node.caFile != nil, node.settings.values.contains(path) {

@@ -23,17 +23,25 @@ struct RunnerSetup {
         let service = try SystemdService("conclave-runner")
         let isNew = !PrivateFile.exists(PackageFiles.runnerCredentials)
         var plan = SetupPlan()
-        if isNew { try await planNewRunner(service, &plan) } else { await checkExistingRunner() }
+        var problem: CommandFailure?
+        if isNew { try await planNewRunner(service, &plan) } else { problem = try await checkExistingRunner() }
         if isNew || !service.isActive || !service.isEnabled {
             plan.add("Enable and start conclave-runner.service") { try service.enableAndStart() }
         }
-        guard !options.isDryRun else { return plan.show(options.format) }
+        guard !options.isDryRun else {
+            plan.show(options.format)
+            if let problem { throw problem }
+            return
+        }
         try await plan.perform()
         guard service.isActive else { throw service.failure("has stopped") }
+        if let problem { throw problem }
         // The log of a runner that was there before also has faults that are over.
-        for warning in isNew ? service.warnings() : [] { MachineChecks.warn("the runner reports: \(warning)") }
-        let advice = "\nThe runner is running. On a node, \(SetupResult.applyAdvice)\n"
-        FileHandles.print(options.format == .json ? JSONText.line(["done": true]) : advice)
+        let warnings = isNew ? service.warnings().map { "the runner reports: \($0)" } : []
+        try CommandReport(
+            ["done": true], verbatim: "\nThe runner is running. On a node, \(SetupResult.applyAdvice)\n",
+            warnings: warnings
+        ).print(as: options.format)
     }
 
     /// Sets variables in the text of runner.env. Refuses to change a value that is not the package's.
@@ -62,24 +70,39 @@ struct RunnerSetup {
         }
     }
 
-    /// Warns of a replaced CA or node, since the unit stays active without a connection.
-    private func checkExistingRunner() async {
-        if options.tokenFile ?? options.endpointUrl ?? options.caBundle != nil {
-            MachineChecks.warn(
-                "this machine is a runner already, so the token and flags are not used; to set it up anew, delete '\(PackageFiles.runnerCredentials)'"
+    /// Refuses flags that describe another runner than the existing one.
+    ///
+    /// - Returns: Why the runner cannot work, as after a change of the CA. Its unit stays active without a connection.
+    private func checkExistingRunner() async throws -> CommandFailure? {
+        let path = PackageFiles.runnerEnvironment
+        // Without the file or its variables, the runner has its settings from elsewhere.
+        guard try PackageFiles.regularFileStatus(path) != nil else { return nil }
+        let lines = try TextFile.read(path).split(whereSeparator: \.isNewline).map(String.init)
+        guard let urls = Self.assignment(to: "AWS_ENDPOINT_URL", in: lines)?.value,
+            let caFile = Self.assignment(to: "AWS_CA_BUNDLE", in: lines)?.value
+        else { return nil }
+        func endpoints(_ text: String, origin: String) throws -> [APIEndpoint] {
+            try RawSetting(text: text, origin: origin).items.map { try $0.parse(APIEndpoint.parse) }
+        }
+        let configured = try endpoints(urls, origin: path)
+        if let given = options.endpointUrl,
+            try endpoints(given, origin: "--endpoint-url").map(\.url) != configured.map(\.url)
+        {
+            throw CommandFailure(
+                "this machine is a runner already, with other endpoints; to change them, edit '\(path)' and run: "
+                    + "sudo systemctl restart conclave-runner")
+        }
+        // A provisioning tool repeats its command, with a token that is used up.
+        if options.tokenFile ?? options.caBundle != nil {
+            FileHandles.warn(
+                "this machine is a runner already, so the token and the CA are not used; to set it up anew, delete '\(PackageFiles.runnerCredentials)'"
             )
         }
-        let path = PackageFiles.runnerEnvironment
-        do {
-            let lines = try TextFile.read(path).split(whereSeparator: \.isNewline).map(String.init)
-            guard let urls = Self.assignment(to: "AWS_ENDPOINT_URL", in: lines)?.value,
-                let caFile = Self.assignment(to: "AWS_CA_BUNDLE", in: lines)?.value
-            else { return }
-            let connect = try await connector(
-                toOneOf: RawSetting(text: urls, origin: path).items.map { try $0.parse(APIEndpoint.parse) },
-                trusting: TextFile.readPEM(caFile), unknownCAAdvice: "if its CA was replaced, update '\(caFile)'")
-            if connect == nil { MachineChecks.warn("the runner reaches no node of '\(path)', so it rotates nothing") }
-        } catch { MachineChecks.warn("\(error)") }
+        let connect = try await connector(
+            toOneOf: configured, trusting: TextFile.readPEM(caFile),
+            unknownCAAdvice: "if its CA was replaced, update '\(caFile)'")
+        guard connect == nil else { return nil }
+        return CommandFailure("the runner reaches no node of '\(path)', so it rotates nothing; see the warnings above")
     }
 
     private func planNewRunner(_ service: SystemdService, _ plan: inout SetupPlan) async throws {
@@ -149,7 +172,7 @@ struct RunnerSetup {
             do {
                 try await connect().close()
                 working = working ?? connect
-            } catch { MachineChecks.warn("\(error)") }
+            } catch { FileHandles.warn("\(error)") }
         }
         return working
     }

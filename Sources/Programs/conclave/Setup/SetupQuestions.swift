@@ -97,7 +97,7 @@ extension SetupCommand {
             }
             var status = stat()
             if stat(tokenFile, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_mode & S_IROTH != 0 {
-                MachineChecks.warn(
+                FileHandles.warn(
                     "every user may have read the token in '\(tokenFile)'; keep such files at mode 600, and delete this one"
                 )
             }
