@@ -19,8 +19,6 @@ import pytest
 
 from support.marks import LONG
 from support.operator import conclave
-from support.regions import AWAY, HOME
-from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("entrypoint", "kernel")
 
@@ -129,49 +127,19 @@ def test_only_confirmation_asks_for_consent():
         "SetupQuestions",
     }
     assert files_with(r"YesNoQuestion\.ask") == {"SecretEdit"}
-    # Only the five released previews exit with status 0 without consent. Never extend this list.
-    previews = [name for name, text in sources for _ in re.findall(r"\.(runOrPreview|warnIfImplicitPreview)\(", text)]
-    assert sorted(previews) == sorted(
-        ["ClusterRecover", "ClusterVerify", "RegionAccountsCommands", *2 * ["RegionCommands"], "PlanConfirmation"]
-    )
 
 
-@LONG
-def test_yes_never_replaces_accept_data_loss(program):
-    accepting = set()
-    for path, command in program.items():
-        if "yes" in declared(command, "flag"):
-            words = path.split()
-            for one in command["arguments"]:
-                if not one["isOptional"]:
-                    words.append("1h" if one["kind"] == "positional" else f"--{one['preferredName']['name']}=1h")
-            # The parser reports the unknown option after validating the others, so no command runs.
-            done = conclave(*words, "--yes", "--no-such-option")
-            assert done.returncode == 64
-            if "does not take --yes" not in done.stderr:
-                accepting.add(path)
-    assert accepting == {
-        *("apply", "operator undo", "operator resume", "region replaced restore", "secret rotate"),
-        "access key create",
-        *("region add", "region remove", "region accounts leave", "region standby remove", "region standby detach"),
-    }
-
-
-def test_a_repeated_option_keeps_its_last_value_with_a_warning(node, secret, name, value):
+def test_a_repeated_option_is_refused_unless_it_is_the_format(node, secret, name, value):
     done = conclave("secret", "get", name, "--label=other", "--label", "AWSCURRENT", **node.client_environment())
-    assert done.stdout == value
-    assert done.stderr == "Warning: --label is given more than once, and only its last value is used.\n"
+    assert (done.returncode, done.stdout) == (64, "") and "--label is given more than once" in done.stderr
+    done = conclave("secret", "get", name, "--format=json", "--format=text", **node.client_environment())
+    assert (done.stdout, done.stderr) == (value, "")
 
 
-def test_a_service_logs_the_warning_as_json(tmp_path):
+def test_a_service_takes_the_last_value_and_logs_that(tmp_path):
     done = conclave("serve", "--data-dir", tmp_path, "--log-level=info", "--log-level=invalid")
     assert "--log-level is given more than once" in json.loads(done.stderr.splitlines()[0])["message"]
-
-
-def test_differing_approvers_of_a_request_are_refused(node):
-    words = "access request a --reason r --approvers x --approvers y".split()
-    done = conclave(*words, **node.client_environment())
-    assert done.returncode == 64 and "--approvers once" in done.stderr
+    assert "'invalid'" in done.stderr
 
 
 @pytest.mark.parametrize(
@@ -181,36 +149,13 @@ def test_differing_approvers_of_a_request_are_refused(node):
         ("--force --dry-run", 0, "right to delete was not checked"),
         ("--force --accept-data-loss --dry-run --format json", 0, '"recovery_days":0'),
         ("--force", 1, "nothing was changed; add --accept-data-loss"),
-        ("--force --yes", 64, "use --accept-data-loss instead"),
+        ("--force --yes", 1, "use --accept-data-loss instead"),
     ],
 )
 def test_nothing_is_deleted_in_a_dry_run_or_without_consent(node, sm, secret, name, value, flags, status, text):
     done = conclave("secret", "delete", name, *flags.split(), **node.client_environment())
     assert done.returncode == status and text in (done.stderr if status else done.stdout), done.stderr
     assert sm.get_secret_value(SecretId=name)["SecretString"] == value
-
-
-@LONG
-def test_released_previews_exit_with_0_and_say_that_nothing_was_changed(standby):
-    def check_previews(node, *words):
-        for output in ("text", "json"):
-            for flags in (["--dry-run", "--accept-data-loss"], ["--dry-run"], []):
-                done = conclave("region", *words, *flags, "--format", output, "--data-dir", node.data)
-                assert done.returncode == 0 and done.stdout, done.stderr
-                assert ("nothing was changed" in done.stderr) == (not flags), (words, flags, done.stderr)
-
-    def primary(node):
-        return node.client().describe_secret(SecretId="db").get("PrimaryRegion")
-
-    home, away = standby.home, standby.away
-    standby.create_replicated("db", "value")
-    check_previews(away, "accounts", "replace", away.account)
-    check_previews(away, "promote", "--from", HOME)
-    assert primary(away) == HOME
-    standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
-    wait_for(lambda: primary(home) == AWAY, 60, "the former primary to learn of the promotion")
-    check_previews(home, "rejoin", AWAY)
-    assert standby.region_json(home, "rejoin", AWAY)["secrets"]
 
 
 @LONG

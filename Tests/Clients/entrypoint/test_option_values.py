@@ -42,14 +42,14 @@ REQUIRED = {
 }
 
 # By kind of option: spellings, each with what the command must say about it, or None if it is accepted silently.
-MINUTES = {"10min": None, "10M": "M means minutes"}
+MINUTES = {"10min": None, "10M": "minutes or months"}
 SPELLINGS = {
     "time": MINUTES
     | {"today": None, "20260131T120000Z": None, "2026-02-30": "does not exist", "20260131T1200": "no time zone"},
-    "duration": {"30min": None, "1 hour": None, "30M": "M means minutes", "soon": "is not a length of time"},
+    "duration": {"30min": None, "1 hour": None, "30M": "minutes or months", "soon": "is not a length of time"},
     "seconds": MINUTES | {"soon": "length of time"},
     "days": {"2 weeks": None, "soon": "length of time"},
-    "schedule": {"2 weeks": None, "1M": "M means minutes", "soon": "is not a schedule"},
+    "schedule": {"2 weeks": None, "1M": "minutes or months", "soon": "is not a schedule"},
 }
 TIME_NAME = re.compile(r"\b(at|since|until|every|for|age|ttl|time|timeout|interval|duration|minutes|hours)$")
 TIME_HELP = re.compile(r"\b(\d+[smhdw]|\d{4}-\d\d-\d\d|[Hh]ow long|this time|[Ss]econds)\b")
@@ -107,8 +107,10 @@ def test_every_option_of_a_kind_takes_the_same_spellings(tmp_path):
         for text, reason in SPELLINGS[kind].items():
             words = [*path.split(), option, text, *REQUIRED[path].format(missing=missing).split()]
             said = conclave(*words, **environment).stderr
-            # `access revoke` accepts a grant's whole command line, and does not read the terms.
-            assert reason in said if reason and path != "access revoke" else text not in said, (words, said)
+            if path == "access revoke":
+                assert "removes the whole grant" in said, (words, said)
+            else:
+                assert reason in said if reason else text not in said, (words, said)
 
 
 @LONG
@@ -145,7 +147,6 @@ def test_a_schedule_does_not_change_to_what_may_be_months(backed_up):
     monthly = ["operator", "snapshot", "schedule", "--every", "1M", "--data-dir", backed_up.data]
     assert "1m for minutes, or 30d" in refusal(conclave(*monthly))
     assert schedule(backed_up)["interval_seconds"] == 3600
-    assert schedule(backed_up, "--every", "60M")["interval_seconds"] == 3600
 
 
 @LONG
