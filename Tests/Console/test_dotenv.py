@@ -15,7 +15,12 @@ from support.operator import conclave
 
 READ = """async texts => {
     const { readDotenv } = await import("/console/secrets/dotenv.js");
-    return texts.map(readDotenv).map((read) => ({ ...read, variables: Object.fromEntries(read.variables) }));
+    const { Doubts } = await import("/console/ui/doubts.js");
+    return texts.map((text) => {
+        const doubts = new Doubts();
+        const { variables, problems } = readDotenv(text, doubts);
+        return { variables: Object.fromEntries(variables), problems, doubts: doubts.lines };
+    });
 }"""
 
 
@@ -25,16 +30,26 @@ def test_lines_are_accepted_and_rejected_as_by_import(window):
         text: value for text, value in TABLE.items() if value
     }
     # `import` rejects only variable B of that file, whereas the console accepts or rejects a file as a whole.
-    assert {text for text, read in zip(TABLE, readings) if read["problems"]} == {
+    assert {text for text, read in zip(TABLE, readings) if read["problems"] or read["doubts"]} == {
         "B=c\\\\\nA=b",
         *(text for text in TABLE if not TABLE[text]),
     }
 
 
-def test_placeholders_are_refused_and_warned_of_as_by_import(window):
+def test_placeholders_are_refused_and_doubted_as_by_import(window):
     readings = window().load().page.evaluate(READ, [f"A='{value}'" for value in PLACEHOLDERS])
-    verdicts = ["refused" if read["problems"] else "warned" if read["warnings"] else "stored" for read in readings]
+    verdicts = ["refused" if read["problems"] else "doubted" if read["doubts"] else "stored" for read in readings]
     assert dict(zip(PLACEHOLDERS, verdicts)) == PLACEHOLDERS
+
+
+@LONG
+def test_references_are_doubted_as_by_import(window, node, name, tmp_path):
+    doubted = ["B=b\nA=$B", "B=b\nA='${B}'", "A=pg://app@$DB_HOST/shop", 'A="$HOME/bin"', "A=x,$PATH"]
+    ordinary = ["B=b\nA='$B'", "A='$DB_HOST'", "A=$2y$05$AB_CD", "A=pa$WORD", "A=a$DB_HOST", "A=$OUTSIDE", 'A=" b "']
+    texts = doubted + ordinary
+    for text, file, read in zip(texts, write_env_files(tmp_path, texts), window().load().page.evaluate(READ, texts)):
+        done = conclave("import", "env", file, "--prefix", f"{name}/{file.stem}/", **node.client_environment())
+        assert not read["problems"] and bool(read["doubts"]) == (done.returncode != 0) == (text in doubted), text
 
 
 def test_multiline_value_is_rejected_without_appearing_in_the_message(window):
@@ -88,8 +103,12 @@ def test_pasted_file_becomes_rows_and_errors_name_their_lines(console, sm, name)
     )
     console.assert_no_text(value)
     console.enter("Paste a .env file", "USER=<b>\n__proto__=$USER")
-    console.assert_text("Found 2 variables", "replaces the value of USER", "Line 2 refers to an earlier variable")
-    console.press("Store secret")
+    console.assert_text("Found 2 variables", "replaces the value of USER", "refers to an earlier variable")
+    console.press("Key/value")
+    console.assert_text("has a line in doubt")
+    console.press("Close", "Store secret")
+    console.assert_text("Nothing was saved.")
+    console.press("Continue anyway")
     console.assert_text("The secret is stored.")
     stored = json.loads(sm.get_secret_value(SecretId=name)["SecretString"])
     assert list(stored.items()) == [

@@ -440,7 +440,7 @@ def test_json_is_compared_by_meaning_at_any_depth(console, sm):
 
 
 @LONG
-def test_review_names_doubtful_changes_to_members(console, sm):
+def test_review_refuses_doubtful_changes_to_members(console, sm):
     source = json.dumps({"PASSWORD": "x", "smtp": {"key": "k"}})
     folders = create(sm, {"db": (source, source, json.dumps({"password": "old", "ssl": True, "user": "u"}))})
     prod = folders[2]
@@ -449,8 +449,8 @@ def test_review_names_doubtful_changes_to_members(console, sm):
     console.press("Stage")
     edit(console, f"{prod}db#ssl", "0")
     edit(console, f"{prod}db#user", "")
-    console.press("Review and save")
-    console.assert_text("the similar “password” keeps", "“ssl” is a boolean, and becomes a number", "becomes empty")
-    console.press("Save 1 secret")
+    console.press("Review and save", "Save 1 secret")
+    console.assert_text("the similar “password”", "#ssl: is a boolean, and would become a number", "would become empty")
+    console.press("Continue anyway")
     console.assert_text("Saved 1 secret.")
     assert json.loads(value_of(sm, f"{prod}db"))["smtp"] == {"key": "k"}

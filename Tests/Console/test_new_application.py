@@ -147,8 +147,8 @@ def test_one_variable_follows_the_naming_of_other_applications(window, fresh_nod
     console.enter("Name", name)
     console.press("One variable")
     console.enter("Variable", "GREETING")
-    console.enter("Value", f"{HOSTILE} ")
-    console.press("Trim the value", "Continue", "Review and save", "Save 1 secret")
+    console.enter("Value", f"{HOSTILE}\n")
+    console.press("Continue", "Review and save", "Save 1 secret")
     console.assert_text("is saved.")
     assert value_of(sm, f"{folder}GREETING") == HOSTILE
     console.follow("All applications")

@@ -13,7 +13,8 @@ from support.marks import LONG
 
 READ_FILLED = """async texts => {
     const { readDotenv } = await import("/console/secrets/dotenv.js");
-    const read = texts.map((text) => readDotenv(text, { fillsReferences: true }));
+    const { Doubts } = await import("/console/ui/doubts.js");
+    const read = texts.map((text) => readDotenv(text, new Doubts(), { fillsReferences: true }));
     return read.map(({ problems, variables }) => problems[0] ?? variables.get("B"));
 }"""
 
@@ -107,7 +108,7 @@ def test_references_are_filled_in_or_refused(window):
 def test_form_offers_to_fill_in_references_and_names_empty_variables(window, fresh_node):
     console = window(fresh_node).load("environments", "new").sign_in()
     console.enter("Paste a .env file", "APP_NAME=Shop\nFROM='${APP_NAME}'")
-    console.assert_text("Line 2 (FROM) has single quotes, so its reference to APP_NAME stays as text")
+    console.assert_text("Line 2 (FROM): has single quotes, so its reference to an earlier variable stays as text")
     start(console, "shop", 'APP_NAME=Shop\nFROM="${APP_NAME}"\nTITLE="${FROM} 2"\nSENTRY_DSN=')
     console.assert_text("The .env file cannot be read.")
     expect(console.active_area.get_by_text("Line 2 (FROM) refers to APP_NAME")).to_have_count(1)

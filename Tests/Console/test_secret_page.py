@@ -98,12 +98,12 @@ def test_snippets_work_with_special_characters_in_names(console, node, sm, name,
         return console.clipboard()
 
     console.load("secrets", name).sign_in()
-    assert f"_1_SECRET={text}" in output("/bin/sh", "-c", snippet("conclave run"))
+    assert f"_1__={text}" in output("/bin/sh", "-c", snippet("conclave run"))
     assert yaml.safe_load(snippet("Kubernetes (ESO)"))["spec"]["data"] == [
-        {"secretKey": "_1_SECRET", "remoteRef": {"key": name}}
+        {"secretKey": "_1__", "remoteRef": {"key": name}}
     ]
     console.choose("Take", "All keys of its JSON")
-    assert f"IT_S____TOUCH_RUN____A_B___={value}" in output("/bin/sh", "-c", snippet("conclave run"))
+    assert f"it_s____touch_run____a.b___={value}" in output("/bin/sh", "-c", snippet("conclave run"))
     manifest = yaml.safe_load(snippet("Kubernetes (ESO)"))
     assert manifest["spec"] == {"secretStoreRef": {"name": "conclave"}, "dataFrom": [{"extract": {"key": name}}]}
     assert re.fullmatch("[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?", manifest["metadata"]["name"])
@@ -112,7 +112,7 @@ def test_snippets_work_with_special_characters_in_names(console, node, sm, name,
     console.press("Retrieve value")
     expect(console.control("Take", "combobox").locator("option")).to_have_count(3)
     console.choose("Take", f"The key {key}")
-    assert f"_1_IT_S_TOUCH_RUN_A_B={value}" in output("/bin/sh", "-c", snippet("conclave run"))
+    assert f"IT_S____TOUCH_RUN____A_B___={value}" in output("/bin/sh", "-c", snippet("conclave run"))
     assert output(sys.executable, "-c", snippet("Python") + "\nprint(secret)") == [value]
     assert f"JSON.parse(answer.SecretString)[{json.dumps(key, ensure_ascii=False)}]" in snippet("JavaScript")
     [entry] = yaml.safe_load(snippet("Kubernetes (ESO)"))["spec"]["data"]
@@ -221,15 +221,15 @@ def test_typo_in_a_row_keeps_its_type_and_enter_saves(window, sm, name):
 
 
 @LONG
-def test_edit_that_breaks_json_is_saved_only_after_a_warning(window, sm, name):
+def test_edit_that_breaks_json_is_saved_only_when_waived(window, sm, name):
     name = sm.create_secret(Name=f"{name}/db", SecretString='{"a": 1}')["Name"]
     # Use the URL as a person would type it, with the slash in the name unescaped.
     console = window().load("secrets", *name.split("/")).sign_in()
     console.press("Edit value", "Plain text")
     console.enter("Value", '{"a": 2,}')
     console.press("Save")
-    console.assert_text("The old value is JSON, and this one is not")
-    console.press("Save")
+    console.assert_text("looks like JSON but is not", "is a JSON object, and the new value is not")
+    console.press("Continue anyway")
     console.assert_text("The new value is current")
     assert value_of(sm, name) == '{"a": 2,}'
 

@@ -175,9 +175,10 @@ def laptop(tmp_path, node, provider, console):
     (tmp_path / "home").mkdir()
     laptop = Workstation(tmp_path / "home", node, provider)
     console.press("Use in a terminal")
-    program, command, *options = shlex.split(shown(console).inner_text())
+    line, fingerprint = shown(console).all_inner_texts()
+    program, command, *options = shlex.split(line)
     assert (program, command) == ("conclave", "login")
-    laptop.login("ann", *options)
+    laptop.login("ann", *options, "--ca-fingerprint", fingerprint)
     console.press("Close")
     return laptop
 
@@ -245,8 +246,8 @@ def test_use_this_secret(laptop, console, node):
 def test_commands_of_a_new_token(laptop, console, node):
     value = new_value()
     node.client().create_secret(Name="prod/shop/API_KEY", SecretString=value)
-    node.client().create_secret(Name="prod/shop", SecretString=json.dumps({"PORT": "8080"}))
-    variables = [f"API_KEY={value}", "PORT=8080"]
+    node.client().create_secret(Name="prod/shop", SecretString=json.dumps({"PORT": "8080", "sentry_dsn": "dsn"}))
+    variables = [f"API_KEY={value}", "PORT=8080", "sentry_dsn=dsn"]
     for page, label, expected in (
         ("#/environments/access?folders=prod/shop/", "Create token for prod/shop/", variables),
         ("#/access/users/shop-prod", "Create token", ["user/shop-prod"]),

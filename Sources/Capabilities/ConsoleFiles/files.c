@@ -561,6 +561,9 @@ static const ConsoleFile files[] = {
     {"secrets/rotation.js", (Text){
         #embed "pages/secrets/rotation.js" suffix(, 0)
     }},
+    {"secrets/run-line.js", (Text){
+        #embed "pages/secrets/run-line.js" suffix(, 0)
+    }},
     {"secrets/samples.js", (Text){
         #embed "pages/secrets/samples.js" suffix(, 0)
     }},
@@ -578,6 +581,9 @@ static const ConsoleFile files[] = {
     }},
     {"secrets/usage.js", (Text){
         #embed "pages/secrets/usage.js" suffix(, 0)
+    }},
+    {"secrets/value-doubts.js", (Text){
+        #embed "pages/secrets/value-doubts.js" suffix(, 0)
     }},
     {"secrets/value-editor.js", (Text){
         #embed "pages/secrets/value-editor.js" suffix(, 0)
@@ -602,6 +608,9 @@ static const ConsoleFile files[] = {
     }},
     {"ui/dom.js", (Text){
         #embed "pages/ui/dom.js" suffix(, 0)
+    }},
+    {"ui/doubts.js", (Text){
+        #embed "pages/ui/doubts.js" suffix(, 0)
     }},
     {"ui/folders.js", (Text){
         #embed "pages/ui/folders.js" suffix(, 0)
@@ -632,9 +641,6 @@ static const ConsoleFile files[] = {
     }},
     {"ui/turns.js", (Text){
         #embed "pages/ui/turns.js" suffix(, 0)
-    }},
-    {"ui/white-space.js", (Text){
-        #embed "pages/ui/white-space.js" suffix(, 0)
     }},
     {0},
 };

@@ -1,7 +1,7 @@
 // Shows a new token once, with the command that uses it. No command contains the token, which keeps it out of a shell's
 // history.
 
-import { shellWord } from "../secrets/usage.js";
+import { GROUP_RESULT, groupRunLine } from "../secrets/run-line.js";
 import { button, changed, copy, copyable, showOnce } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { facts, fold } from "../ui/layout.js";
@@ -12,10 +12,7 @@ import { rightsList } from "./user-rights.js";
 const PROMPT = `CONCLAVE_APP_TOKEN=$(bash -c 'read -rsp "Token: " t; echo "$t"')`;
 
 /** @param {[string, string][]} sources */
-function commandFor(sources) {
-  const options = sources.map(([option, name]) => `${option}${name.startsWith("-") ? "=" : " "}${shellWord(name)}`);
-  return options.length ? `conclave run ${options.join(" ")} --restart -- ./app` : "conclave whoami";
-}
+const commandFor = (sources) => (sources.length ? groupRunLine(sources, "--restart") : "conclave whoami");
 
 const setToken = () => ["Set it as ", h("code", "CONCLAVE_APP_TOKEN"), " in your platform's secret settings."];
 
@@ -25,7 +22,7 @@ function firstUse(command, startsProgram) {
   return [
     h("p", setToken(), " It is the only setting that this command needs:"),
     copyable(command, "the command"),
-    startsProgram && h("small", h("code", "--restart"), restart),
+    startsProgram && h("small", `The program gets ${GROUP_RESULT}. `, h("code", "--restart"), restart),
   ];
 }
 

@@ -2,6 +2,7 @@
 // `board` is the page's state; board.js describes it.
 
 import { dotenvEditor, layoutChooser, variablesOf } from "../secrets/dotenv-editor.js";
+import { doubtName, typedText } from "../secrets/value-doubts.js";
 import { base64Editor, textEditor, valueEditor } from "../secrets/value-editor.js";
 import { button, openDialog, say, tell } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
@@ -9,7 +10,6 @@ import { field, form, input, select, submitButton, textarea } from "../ui/forms.
 import { count, link, quiet, table } from "../ui/layout.js";
 import { submitByEnter } from "../ui/pairs.js";
 import { inTurns } from "../ui/turns.js";
-import { valueField } from "../ui/white-space.js";
 import { DOTENV_ORIGIN, newChange, stage } from "./changes.js";
 import { checkReading, checkRights, readSlot } from "./comparison.js";
 import { importedMembers, membersOf, partOf, partsOf, WHOLE } from "./values.js";
@@ -42,8 +42,8 @@ export async function beginChange(board, slot) {
 /** Opens a dialog whose `submit` stages changes. The page counts as unsaved meanwhile, so that it outlives the dialog. */
 export function stagingDialog(board, title, content, submit) {
   const dialog = openDialog(title, (close) =>
-    form(content, [submitButton("Stage"), button("Cancel", close), h("small", "Nothing is saved until you review it.")], async () => {
-      const after = await submit();
+    form(content, [submitButton("Stage"), button("Cancel", close), h("small", "Nothing is saved until you review it.")], async (doubts) => {
+      const after = await submit(doubts);
       close();
       await board.afterStaging();
       after?.();
@@ -72,10 +72,11 @@ export async function editCell(board, row, column) {
   const isObject = cell.key === WHOLE && membersOf(old);
   const editor = old.isBinary ? base64Editor(old.text) : isObject ? valueEditor(old.text, { isMasked: true }) : textEditor(old.text);
 
-  async function submit() {
-    const text = editor.read();
+  async function submit(doubts) {
+    const text = editor.read(doubts);
     if (!text && cell.key === WHOLE) throw new Error("The value is empty. Enter the secret's value.");
     if (old.isBinary && (text.length % 4 || !/^[A-Za-z\d+/]+={0,2}$/.test(text))) throw new Error("The value is not Base64.");
+    doubts.refuse();
     await stage(board.changes, change, new Map([[cell.key, { text, isBinary: old.isBinary, isJSON: old.isJSON }]]));
   }
 
@@ -97,17 +98,20 @@ export function addVariable(board) {
   const name = input({ required: true, maxlength: 512, placeholder: "DATABASE_URL" });
   const areas = board.folders.map(() => textarea({ rows: 1, onkeydown: submitByEnter }));
 
-  async function targetIn(column) {
+  async function targetIn([column, text]) {
     const typed = name.value.trim();
     if (!typed) throw new Error("Enter the variable's name.");
     const [, secretName, key = WHOLE] = typed.match(/^([^#]*)(?:#(.*))?$/);
     const isMember = key === WHOLE && usesOwnSecret(board, column);
     const entry = await board.entry(isMember ? board.ownName : checkedName(secretName));
-    return { slot: entry.slots[column], key: isMember ? typed : key, text: areas[column].value };
+    return { slot: entry.slots[column], key: isMember ? typed : key, text };
   }
 
-  async function submit() {
-    const filled = await Promise.all(writableColumns(board).filter((column) => areas[column].value).map(targetIn));
+  async function submit(doubts) {
+    doubtName(name.value, doubts);
+    const texts = writableColumns(board).map((column) => [column, typedText(areas[column].value, doubts, `The value in ${board.folders[column]}`)]);
+    doubts.refuse();
+    const filled = await Promise.all(texts.filter(([, text]) => text).map(targetIn));
     if (!filled.length) throw new Error("Enter a value for at least one folder.");
     // Check every folder first, so that a refusal stages nothing.
     for (const each of filled) {
@@ -119,7 +123,7 @@ export function addVariable(board) {
     return board.showStaged;
   }
 
-  const values = writableColumns(board).map((column) => valueField(`Value in ${board.folders[column]}`, areas[column], undefined, `the value for ${board.folders[column]}`));
+  const values = writableColumns(board).map((column) => field(`Value in ${board.folders[column]}`, areas[column]));
   const hint = "For a member of a JSON secret, write SECRET#member. A folder whose value you leave empty is skipped.";
   stagingDialog(board, "Add a variable", [field("Name", name, hint), values], submit);
 }
@@ -143,8 +147,10 @@ export function importDotenv(board) {
     await stage(board.changes, change, partsFor(change.value), DOTENV_ORIGIN);
   }
 
-  async function submit() {
-    const variables = variablesOf(editor.read());
+  async function submit(doubts) {
+    const variables = variablesOf(editor.read(doubts));
+    if (!layout.isSeparate()) doubtName(name.value, doubts);
+    doubts.refuse();
     const column = folder.value;
     const work = async (key) => {
       if (!variables.get(key)) throw new Error("It is empty, and a secret has at least one character.");

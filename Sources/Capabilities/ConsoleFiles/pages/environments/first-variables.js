@@ -2,12 +2,12 @@
 
 import { dotenvEditor, layoutChooser, variablesOf } from "../secrets/dotenv-editor.js";
 import { generator } from "../secrets/generator.js";
+import { typedText } from "../secrets/value-doubts.js";
 import { switcher } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { ownSecretName } from "../ui/folders.js";
 import { field, input, textarea, typeInto } from "../ui/forms.js";
 import { submitByEnter } from "../ui/pairs.js";
-import { valueField } from "../ui/white-space.js";
 import { DOTENV_ORIGIN, newChange, stage, stageVariables } from "./changes.js";
 import { importedMembers } from "./values.js";
 
@@ -22,20 +22,28 @@ export function variablesEditor() {
   const name = /** @type {HTMLInputElement} */ (input({ maxlength: 255, placeholder: "DATABASE_URL" }));
   const value = /** @type {HTMLTextAreaElement} */ (textarea({ rows: 1, onkeydown: submitByEnter }));
   const generate = generator().button((/** @type {string} */ text) => typeInto(value, text), "a value");
-  const single = h(".stack", field("Variable", name, undefined), valueField("Value", value), h(".row", generate));
+  const single = h(".stack", field("Variable", name, undefined), field("Value", value, undefined), h(".row", generate));
   const choice = switcher("Start with", [FROM_FILE, FROM_VARIABLE], FROM_FILE, (/** @type {string} */ chosen) => {
     single.hidden = chosen === FROM_FILE;
     file.element.hidden = layout.element.hidden = !single.hidden;
   });
 
-  /** @returns {Input} */
-  function read() {
+  /**
+   * @param {import("../ui/doubts.js").Doubts} doubts
+   * @returns {Input}
+   */
+  function read(doubts) {
     if (single.hidden)
-      return { variables: variablesOf(file.read(false)), isSeparate: layout.isSeparate(), origin: DOTENV_ORIGIN };
+      return {
+        variables: variablesOf(file.read(doubts, false)),
+        isSeparate: layout.isSeparate(),
+        origin: DOTENV_ORIGIN,
+      };
     if (!/^[\w.-]+$/.test(name.value.trim()))
       throw new Error("The variable needs a name of letters, digits and _ . -, such as DATABASE_URL.");
-    if (!value.value) throw new Error("The value is empty. Enter or generate one.");
-    return { variables: new Map([[name.value.trim(), value.value]]), isSeparate: true };
+    const text = typedText(value.value, doubts, "The value");
+    if (!text) throw new Error("The value is empty. Enter or generate one.");
+    return { variables: new Map([[name.value.trim(), text]]), isSeparate: true };
   }
 
   return { element: [h(".row", h("strong", "Start with"), choice), file.element, layout.element, single], read };

@@ -2,12 +2,12 @@
 // neighbour's credentials.
 
 import { generator } from "../secrets/generator.js";
+import { typedText } from "../secrets/value-doubts.js";
 import { button } from "../ui/actions.js";
 import { breakable, fill, h } from "../ui/dom.js";
 import { checkbox, checkField, field, textarea, typeInto } from "../ui/forms.js";
 import { count, quiet } from "../ui/layout.js";
 import { submitByEnter } from "../ui/pairs.js";
-import { whiteSpaceWarning } from "../ui/white-space.js";
 import { stage } from "./changes.js";
 import { buildRows, hasValue } from "./comparison.js";
 import { fillMissing, mayBeCredential, sharingNotice } from "./copying.js";
@@ -128,13 +128,15 @@ function askForValues(board, gaps, from, to) {
       ".new-value",
       field(breakable(nameOf(row)), area, undefined),
       isUnread ? comparer : !row.cells[from].isStructured && generate,
-      whiteSpaceWarning(area, nameOf(row)),
     );
     return line;
   }
 
-  async function submit() {
-    const chosen = settings.chosen();
+  /** @param {import("../ui/doubts.js").Doubts} doubts */
+  async function submit(doubts) {
+    for (const { row, area } of credentials) area.value = typedText(area.value, doubts, nameOf(row));
+    const chosen = settings.chosen(doubts);
+    doubts.refuse();
     const typed = [
       ...credentials.filter(({ area }) => area.value).map(({ row, area }) => ({ row, part: { text: area.value } })),
       ...chosen.filter(({ part }) => part),

@@ -128,7 +128,8 @@ function applicationForm(environments, grants) {
     obstacle.scrollIntoView({ block: "nearest" });
   }
 
-  async function submit() {
+  /** @param {import("../ui/doubts.js").Doubts} doubts */
+  async function submit(doubts) {
     fill(obstacle);
     const [application, label] = [name.value.trim(), environment.value.trim()];
     checkApplicationName(application);
@@ -142,7 +143,9 @@ function applicationForm(environments, grants) {
         link(`open ${application}`, "environments", { near: existing }),
         " to add variables or an environment.",
       );
-    const { changes, leftOut } = await stageAll(folder, editor.read());
+    const variables = editor.read(doubts);
+    doubts.refuse();
+    const { changes, leftOut } = await stageAll(folder, variables);
     if (!(await Promise.all([...changes.keys()].map(mayCreate))).every(Boolean)) {
       const ownName = ownSecretName(folder);
       throw changes.has(ownName) ? jsonRefusal(ownName) : creationRefusal(folder);

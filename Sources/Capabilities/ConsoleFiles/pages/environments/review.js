@@ -2,6 +2,7 @@
 
 import { failureReason } from "../secrets/bulk.js";
 import { valueText } from "../secrets/list-value.js";
+import { doubtChangedMember, doubtReplacement, newMemberCheck } from "../secrets/value-doubts.js";
 import { button, openDialog, say } from "../ui/actions.js";
 import { breakable, fill, h, notice } from "../ui/dom.js";
 import { form, submitButton } from "../ui/forms.js";
@@ -9,28 +10,24 @@ import { iconButton } from "../ui/icons.js";
 import { badge, count, inPages, quiet } from "../ui/layout.js";
 import { revealer } from "../ui/reveal.js";
 import { inTurns } from "../ui/turns.js";
-import { strayWhiteSpace, trimNotice } from "../ui/white-space.js";
-import { originOf, save, stage, unstage } from "./changes.js";
+import { originOf, save, unstage } from "./changes.js";
 import { membersOf, WHOLE } from "./values.js";
 
 const PAGE_SIZE = 50;
 const NAMES_SHOWN = 3;
 
-/** Names JSON's types by their first characters. */
-const TYPE_NAMES = { '"': "a string", "{": "an object", "[": "a list", t: "a boolean", f: "a boolean", n: "null" };
-const typeName = ({ text, isJSON }) => TYPE_NAMES[isJSON ? text[0] : '"'] ?? "a number";
-const folded = (key) => key.toLowerCase().replace(/[^\p{L}\p{N}]/gu, "");
-
-/** Names the changes to members that are easy to miss while the values are hidden. */
-function memberWarnings({ base, edits }) {
-  const keptKeys = [...(membersOf(base)?.keys() ?? [])].filter((key) => !edits.has(key));
-  const similar = new Map(keptKeys.map((key) => [folded(key), key]));
-  return [...edits].map(([key, { before, after }]) => {
-    if (key === WHOLE || !after) return undefined;
-    if (!before) return similar.has(folded(key)) && `“${key}” is new, and the similar “${similar.get(folded(key))}” keeps its value.`;
-    if (typeName(before) !== typeName(after)) return `“${key}” is ${typeName(before)}, and becomes ${typeName(after)}.`;
-    return !after.text && `“${key}” has a value, and becomes empty.`;
-  });
+/** Doubts what a change does to the stored value, which is easy to miss while the values are hidden. */
+function addDoubts(change, doubts) {
+  const { name, base, value, edits, origins } = change;
+  doubtReplacement(base, value, doubts, name);
+  const doubtNewMember = newMemberCheck([...(membersOf(base)?.keys() ?? [])].filter((key) => !edits.has(key)), doubts);
+  for (const [key, { before, after }] of edits) {
+    const isTyped = !originOf(change, key);
+    // Whoever has edited the whole object has seen its members.
+    if (key === WHOLE || !after || (isTyped && !origins.has(key))) continue;
+    if (before) doubtChangedMember(before, after, doubts, `${name}#${key}`);
+    else doubtNewMember(key, `${name}#${key}`, isTyped);
+  }
 }
 
 const overwrites = (change) => [...change.edits.values()].some(({ before }) => before);
@@ -57,18 +54,7 @@ function warnings(change) {
     change.secret?.RotationEnabled && "This secret rotates. Saving changes no password in its database.",
     rotating && `${rotating.Name} rotates, and this copy will not follow it.`,
     keyed && `${keyed.Name} has its own encryption key. This copy has the default key.`,
-    membersOf(change.base) && !membersOf(change.value) && "The old value is a JSON object, and the new one is not.",
-    ...memberWarnings(change),
   ].filter(Boolean);
-}
-
-/** Warns of each new part with white space around it, wherever the part came from. */
-function whiteSpaceNotices(change, trim) {
-  return [...change.edits].map(([key, { after }]) => {
-    const fault = after && !after.isBinary && !after.isJSON && strayWhiteSpace(after.text);
-    const [subject, of] = key === WHOLE ? ["The value", change.name] : [`“${key}”`, `${change.name}#${key}`];
-    return fault && trimNotice(`${subject} ${fault}, which is stored too.`, () => trim(change, key), of);
-  });
 }
 
 function editLine(change, key, { before, after }, discard) {
@@ -95,17 +81,6 @@ export async function review(changes, onChange, note) {
 
   async function discard(change, keys) {
     await unstage(changes, change.name, keys);
-    await afterEdit();
-  }
-
-  async function trim(change, key) {
-    const text = change.edits.get(key).after.text.trim();
-    if (!text && key === WHOLE) return discard(change, [key]);
-    await stage(changes, change, new Map([[key, { text }]]), originOf(change, key));
-    await afterEdit();
-  }
-
-  async function afterEdit() {
     if (changes.size) await draw();
     else dialog.close();
     await onChange(0);
@@ -128,7 +103,6 @@ export async function review(changes, onChange, note) {
       !change.edits.has(WHOLE) && h("strong", breakable(change.name)),
       [...change.edits].sort(([, one], [, other]) => !one.before - !other.before).map(([key, edit]) => editLine(change, key, edit, discard)),
       warnings(change).map((text) => h("p.notice.warn", text)),
-      whiteSpaceNotices(change, trim),
       change.error && failure(change),
     );
 
@@ -142,8 +116,10 @@ export async function review(changes, onChange, note) {
     fill(savedList, saved.length > 0 && [h("h3", "Saved"), names]);
   }
 
-  async function saveAll() {
+  async function saveAll(doubts) {
     const [all, savedBefore] = [[...changes.values()], saved.length];
+    for (const change of all) addDoubts(change, doubts);
+    doubts.refuse();
     let done = 0;
     async function work(change) {
       if (changes.get(change.name) !== change) return;

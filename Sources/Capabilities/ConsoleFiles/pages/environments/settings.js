@@ -1,16 +1,17 @@
 // The part of the Fill dialog that copies settings. Each can be seen, changed and left out.
 
+import { typedText } from "../secrets/value-doubts.js";
 import { button } from "../ui/actions.js";
 import { breakable, fill, h } from "../ui/dom.js";
-import { checkbox, checkField, textarea } from "../ui/forms.js";
+import { checkbox, checkField, textarea, withLineEnds } from "../ui/forms.js";
 import { count } from "../ui/layout.js";
 import { submitByEnter } from "../ui/pairs.js";
 import { inTurns } from "../ui/turns.js";
-import { whiteSpaceWarning } from "../ui/white-space.js";
 import { messageOf, readParts } from "./editing.js";
 import { WHOLE } from "./values.js";
 
 /**
+ * @typedef {import("../ui/doubts.js").Doubts} Doubts
  * @typedef {import("./gaps.js").Row} Row
  * @typedef {{ text: string, isJSON?: boolean, isBinary?: boolean }} Part
  * @typedef {ReturnType<typeof newSetting>} Setting
@@ -40,14 +41,18 @@ function newSetting(row, isChosen) {
     area.value = part.text;
     area.readOnly = Boolean(part.isBinary);
     untouched = area.value;
-    fill(place, area, whiteSpaceWarning(area, name));
+    fill(place, area);
   }
 
-  /** Returns the part that the user typed, or undefined if the setting is copied as it is. */
-  function typed() {
+  /**
+   * Returns the part that the user typed, or undefined if the setting is copied as it is.
+   * @param {Doubts} doubts
+   */
+  function typed(doubts) {
     if (area.value === untouched) return undefined;
-    if (!area.value && row.key === WHOLE) throw new Error(`${name} is empty. Enter a value, or untick it.`);
-    return { text: area.value, isJSON: source?.isJSON };
+    const text = typedText(withLineEnds(area.value, source?.text), doubts, name, source?.text);
+    if (!text && row.key === WHOLE) throw new Error(`${name} is empty. Enter a value, or untick it.`);
+    return { text, isJSON: source?.isJSON };
   }
 
   return { row, box, place, show, typed, element: h(".setting", checkField(breakable(name), box), place) };
@@ -127,7 +132,7 @@ export function settingsChooser(board, from) {
     /** Adds settings, and returns the checkbox of each. */
     add,
     /** Returns the settings to fill. One without a `part` is copied. */
-    chosen: () => where(true).map(({ row, typed }) => ({ row, part: typed() })),
+    chosen: (/** @type {Doubts} */ doubts) => where(true).map(({ row, typed }) => ({ row, part: typed(doubts) })),
     leftOut: () => where(false).map(({ row }) => row),
   };
 }

@@ -3,12 +3,13 @@
 import { ssm } from "../api/services.js";
 import { changed } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
+import { Doubts } from "../ui/doubts.js";
 import { field, form, input, submitButton } from "../ui/forms.js";
 import { address, fold, heading, link } from "../ui/layout.js";
 import { pairsEditor } from "../ui/pairs.js";
 import { settingsEditor } from "./settings.js";
 import { pathOf } from "./store.js";
-import { editorFor, filled } from "./value.js";
+import { checkedValue, editorFor } from "./value.js";
 
 const NAME_RULE = "letters, digits and _ . -";
 
@@ -26,13 +27,13 @@ export function createPage(folder) {
   let value = editorFor(settings.type.value, "");
   const place = h("div", value.element);
   settings.type.addEventListener("change", () => {
-    value = editorFor(settings.type.value, value.read());
+    value = editorFor(settings.type.value, value.read(new Doubts()), "");
     fill(place, value.element);
   });
 
-  async function submit() {
+  async function submit(doubts) {
     const [Name, Tags] = [checked(name.value), tags.read()];
-    await ssm("PutParameter", { Name, Value: filled(value), ...settings.read(), Type: settings.type.value, Tags: Tags.length ? Tags : undefined });
+    await ssm("PutParameter", { Name, Value: checkedValue(value, doubts), ...settings.read(), Type: settings.type.value, Tags: Tags.length ? Tags : undefined });
     changed("The parameter is stored.", address("parameters", Name));
   }
 

@@ -1,16 +1,14 @@
 // Code snippets that read this parameter. They follow docs/use/parameters.md and never contain a value.
 
 import { session } from "../api/session.js";
-import { shellWord, terminalNote, variableOf, withNote } from "../secrets/usage.js";
+import { shellWord, variableOf, variableRunLine } from "../secrets/run-line.js";
+import { terminalNote, withNote } from "../secrets/usage.js";
 import { copyable, switcher } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { card } from "../ui/layout.js";
 
-/** Derives an environment variable name, such as DB_HOST for /prod/db/host. */
-const variable = (path) => variableOf(path.split("/").slice(-2).join(" "), "VALUE");
-
 const WAYS = {
-  "conclave run": (path) => `conclave run --env ${shellWord(`${variable(path)}=ssm:${path}`)} -- ./app`,
+  "conclave run": (path) => variableRunLine(variableOf(path), `ssm:${path}`),
   "AWS CLI": (path) =>
     ["conclave with aws ssm get-parameter", `--name ${shellWord(path)} --with-decryption`, "--query Parameter.Value --output text"].join(" \\\n  "),
   Python: (path) =>

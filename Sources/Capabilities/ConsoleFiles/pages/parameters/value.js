@@ -3,6 +3,7 @@
 import { missingRight } from "../api/rights.js";
 import { ifAllowed, ssm, unless } from "../api/services.js";
 import { toPairs } from "../secrets/members.js";
+import { doubtReplacement } from "../secrets/value-doubts.js";
 import { plainEditor, textEditor, valueEditor } from "../secrets/value-editor.js";
 import { valueView } from "../secrets/value-view.js";
 import { ask, button, copy } from "../ui/actions.js";
@@ -12,11 +13,15 @@ import { attempt } from "../ui/problem.js";
 import { fetchValue, needs, SECURE } from "./store.js";
 import { overwrite } from "./write.js";
 
-export const editorFor = (type, text) => (type === SECURE ? textEditor(text) : plainEditor(text));
+export const editorFor = (type, text, stored) => (type === SECURE ? textEditor(text, stored) : plainEditor(text, stored));
 
-export function filled(editor) {
-  if (!editor.read()) throw new Error("The value is empty. Enter the parameter's value.");
-  return editor.read();
+/** Returns the value to store in place of `old`, or throws. */
+export function checkedValue(editor, doubts, old) {
+  const text = editor.read(doubts);
+  if (!text) throw new Error("The value is empty. Enter the parameter's value.");
+  doubtReplacement(old, { text }, doubts, "The stored value");
+  doubts.refuse();
+  return text;
 }
 
 export async function valueCard(parameter) {
@@ -46,7 +51,7 @@ async function edit(parameter) {
   ask({
     title: "Edit the value",
     content: [quiet(hint, base.Type === "StringList" && " Put commas between the items."), editor.element],
-    change: () => overwrite(base, { Value: filled(editor) }),
+    change: (doubts) => overwrite(base, { Value: checkedValue(editor, doubts, old) }),
     done: "The new value is current.",
   });
 }

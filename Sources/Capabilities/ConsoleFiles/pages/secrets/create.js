@@ -18,6 +18,7 @@ import { toPairs } from "./members.js";
 import { mayHaveOtherRegions, replicaEditor } from "./replication.js";
 import { samples } from "./samples.js";
 import { areVariables } from "./usage.js";
+import { doubtName } from "./value-doubts.js";
 import { valueEditor } from "./value-editor.js";
 
 const NAME_RULE = "letters, digits and / _ + = . @ -";
@@ -57,8 +58,9 @@ export async function createPage() {
   }
 
   /** Stages one secret for each variable, and opens the review that saves them. */
-  async function submitSeparately() {
-    const [{ Name, ...settings }, variables] = [members(), variablesOf(value.read())];
+  async function submitSeparately(doubts) {
+    const [{ Name, ...settings }, variables] = [members(), variablesOf(value.read(doubts))];
+    doubts.refuse();
     if (policy.read()) throw new Error("A resource policy is stored for one secret at a time. Clear the policy, or store one JSON secret.");
     const [{ DOTENV_ORIGIN, stageVariables }, { review }] = await Promise.all([load("environments/changes.js"), load("environments/review.js")]);
     const folder = asFolder(Name);
@@ -76,9 +78,11 @@ export async function createPage() {
     }, note);
   }
 
-  async function submit() {
-    if (layout.isSeparate()) return submitSeparately();
-    const [request, policyText] = [{ ...members(), SecretString: value.read(), ClientRequestToken }, policy.read()];
+  async function submit(doubts) {
+    doubtName(name.value, doubts);
+    if (layout.isSeparate()) return submitSeparately(doubts);
+    const [request, policyText] = [{ ...members(), SecretString: value.read(doubts), ClientRequestToken }, policy.read()];
+    doubts.refuse();
     const permissions = policyText && (await load("secrets/permissions.js"));
     if (policyText) await ifAllowed(policy.send((text) => permissions.validate(text)));
     const { ARN, Name } = await secrets("CreateSecret", request);

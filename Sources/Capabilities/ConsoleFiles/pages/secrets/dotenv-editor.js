@@ -2,13 +2,11 @@
 
 import { button } from "../ui/actions.js";
 import { fill, h, newID, notice } from "../ui/dom.js";
+import { Doubts } from "../ui/doubts.js";
 import { field, textarea, typeInto } from "../ui/forms.js";
 import { count } from "../ui/layout.js";
-import { strayWhiteSpace, trimNotice } from "../ui/white-space.js";
 import { readDotenv, textOfFile } from "./dotenv.js";
 import { isSameValue, parsed, toPairs, withPairs } from "./members.js";
-
-const PADDED_NAMED = 5;
 
 const emptyNames = (variables) => [...variables.keys()].filter((name) => !variables.get(name));
 
@@ -36,8 +34,6 @@ export function dotenvEditor(text, hint, onRead) {
   const untouched = area.value;
   const chooser = h("input", { type: "file", hidden: true, onchange: loadChosen });
 
-  /** The values, as the file has them, that the user has chosen to trim. */
-  const trimmed = new Set();
   let fillsReferences = false;
 
   function onEdit() {
@@ -55,27 +51,11 @@ export function dotenvEditor(text, hint, onRead) {
     return h(".row", button(fillsReferences ? "Do not fill in references" : "Fill in references", toggle));
   }
 
-  function readFile() {
-    const file = readDotenv(area.value, { fillsReferences });
-    for (const [name, value] of file.variables) if (trimmed.has(value)) file.variables.set(name, value.trim());
-    return file;
-  }
-
-  /** Quotes keep white space in a value, which is easy to miss in a long file. */
-  function whiteSpaceNotice(variables) {
-    const padded = [...variables].filter(([, value]) => strayWhiteSpace(value));
-    const trim = () => {
-      for (const [, value] of padded) trimmed.add(value);
-      area.focus();
-      report();
-    };
-    const sentences = padded.slice(0, PADDED_NAMED).map(([name, value]) => `${name} ${strayWhiteSpace(value)}.`);
-    const more = padded.length > PADDED_NAMED ? ` So do ${padded.length - PADDED_NAMED} more.` : "";
-    return padded.length > 0 && trimNotice(`${sentences.join(" ")}${more} The white space is stored too.`, trim, "these values");
-  }
+  const readFile = (doubts) => readDotenv(area.value, doubts, { fillsReferences });
 
   function report() {
-    const { variables, problems, warnings, references } = readFile();
+    const doubts = new Doubts();
+    const { variables, problems, references } = readFile(doubts);
     if (!area.value) fillsReferences = false;
     onRead?.(problems.length ? new Map() : variables);
     const choice = (references.length > 0 || (fillsReferences && problems.length > 0)) && referenceButton();
@@ -83,13 +63,13 @@ export function dotenvEditor(text, hint, onRead) {
     if (problems.length) return fill(status, notice("bad", "This file cannot be read.", lines(problems), choice));
     const after = merged(pairs ?? [], variables);
     const replaced = (pairs ?? []).filter((pair, index) => !isSameValue(pair, after[index])).map((pair) => pair.Key);
-    const notes = [...(replaced.length ? [`The file replaces the value of ${replaced.join(", ")}.`] : []), ...warnings];
+    const notes = [...(replaced.length ? [`The file replaces the value of ${replaced.join(", ")}.`] : []), ...doubts.lines];
     if (untouched) notes.unshift("The value that you had is read as a .env file. Of its text, only the variables are saved, as JSON.");
     const isShown = variables.size > 0 || notes.length > 0;
     const empty = emptyNames(variables).length;
     const found = `Found ${count(variables.size, "variable")}${empty ? `, of which ${empty} ${empty > 1 ? "are" : "is"} empty` : ""}.`;
     const filled = fillsReferences && references.length > 0 && h("p", `Filled in: ${references.join("; ")}.`);
-    fill(status, isShown && notice(notes.length ? "warn" : "", found, lines(notes), filled, choice), whiteSpaceNotice(variables));
+    fill(status, isShown && notice(notes.length ? "warn" : "", found, lines(notes), filled, choice));
   }
 
   function loadChosen() {
@@ -117,11 +97,13 @@ export function dotenvEditor(text, hint, onRead) {
     }
   }
 
-  function read(isLeaving) {
+  function read(doubts, isLeaving) {
     // When switching editors, return unedited text as is, since a password may look like a variable or a comment.
     if (isLeaving && area.value === untouched) return text;
-    const { variables, problems } = readFile();
+    const { variables, problems } = readFile(doubts);
     if (problems.length) throw new Error("The .env file cannot be read. See the reasons below its field.");
+    // Another editor would not know the lines.
+    if (isLeaving && doubts.lines.length) throw new Error("The .env file has a line in doubt. Correct it, or save from this view.");
     return withPairs(text, merged(pairs ?? [], variables));
   }
 

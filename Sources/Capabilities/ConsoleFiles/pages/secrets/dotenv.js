@@ -1,6 +1,6 @@
 // Parses a .env file by the rules of `conclave import env` without a dialect (docs/use/import.md): syntax that tools
 // interpret differently is rejected. Messages give only line numbers, since even what looks like a name may be part of
-// a secret value. Only a well-formed assignment with a reference is named.
+// a secret value. Only a well-formed assignment with a reference or placeholder is named.
 
 import { referencesIn, withReferencesFilled } from "./dotenv-references.js";
 import { placeholderIn } from "./placeholders.js";
@@ -14,6 +14,9 @@ const ENCRYPTED = [
   ...["ENC[AES256_GCM,", "encrypted:", "!vault |", "EJ[1:", "ENC[PKCS7,", "ENC[GPG,", "ENC(", "{cipher}", "vault:v1:", "$ANSIBLE_VAULT;", "Salted__"],
   ...["age-encryption.org/", "-----BEGIN AGE ENCRYPTED FILE-----", "-----BEGIN PGP MESSAGE-----", "U2FsdGVkX1", "eyJpdiI6"],
 ];
+/** A `$NAME` that looks like a variable of the environment, and not like a part of a password or a hash. */
+const OUTSIDE_REFERENCE = /(?<![^ @:/=,;])\$(HOME|PATH|PWD|USER|[A-Z][A-Z\d]+(_[A-Z\d]+)+)(?![^ @:/=,;.?&-])/;
+const KEEP_TEXT = "or put the value in single quotes to keep the text";
 const SEVERAL_LINES = "seems to belong to a value of several lines. Put all of that value in quotes.";
 
 const ambiguous = (what) => `${what}, which tools read differently. Write the value in single quotes.`;
@@ -43,10 +46,10 @@ export async function textOfFile(file) {
 /**
  * Parses the text. The returned `variables` maps names to values in file order, and is valid only if `problems` is
  * empty. References to earlier variables are filled in only if it `fillsReferences`; `references` describes each value
- * for which that works.
+ * for which that works. A line that can be read, but may mean something else, is added to `doubts`.
  */
-export function readDotenv(source, { fillsReferences } = {}) {
-  const [variables, firstLines, problems, warnings] = [new Map(), new Map(), [], []];
+export function readDotenv(source, doubts, { fillsReferences } = {}) {
+  const [variables, firstLines, problems] = [new Map(), new Map(), []];
   /** `resolved` has the values as they are once references are filled in. */
   const [resolved, references] = [new Map(), []];
   let room = LENGTH_MAX;
@@ -57,7 +60,10 @@ export function readDotenv(source, { fillsReferences } = {}) {
     if (problem) return statement;
     const sources = referencesIn(value, resolved).join(", ");
     const isReference = !isLiteral && /\$[{(]/.test(value);
-    if (isLiteral && sources) warnings.push(`Line ${line} (${name}) has single quotes, so its reference to ${sources} stays as text. Use double quotes to fill it in.`);
+    const doubt = (cause) => doubts.add(cause, `Line ${line} (${name})`);
+    if (isLiteral && referencesIn(value.replace(/\$(?!\{)/g, " "), resolved).length) {
+      doubt("has single quotes, so its reference to an earlier variable stays as text; use double quotes to fill it in");
+    }
     const filled = !isLiteral && (sources || isReference) && withReferencesFilled(value, resolved, room);
     if (filled?.problem && (isReference || fillsReferences)) return { line, problem: `(${name}) ${filled.problem}` };
     const isFillable = filled && !filled.problem;
@@ -68,7 +74,8 @@ export function readDotenv(source, { fillsReferences } = {}) {
       if (fillsReferences) return { ...statement, value: filled.value };
     }
     if (isReference) return { line, problem: `(${name}) refers to ${sources || "a variable"}. Choose Fill in references, or write the value itself.` };
-    if (filled) warnings.push(`Line ${line} refers to an earlier variable with $. The reference stays as text, and is not filled in.`);
+    if (filled) doubt(`refers to an earlier variable, which only some tools fill in; ${isFillable ? "choose Fill in references" : "write the value itself"}, ${KEEP_TEXT}`);
+    else if (!isLiteral && OUTSIDE_REFERENCE.test(value)) doubt(`has a $NAME, which only some tools fill in; write the value itself, ${KEEP_TEXT}`);
     return statement;
   }
 
@@ -84,13 +91,13 @@ export function readDotenv(source, { fillsReferences } = {}) {
     else if (placeholder === "reference") refuse("has a reference or placeholder in place of its value. Write the value itself.");
     else if ((variables.get(name) ?? value) !== value) refuse(`gives the variable of line ${firstLines.get(name)} another value. Delete one.`);
     else {
-      if (placeholder) warnings.push(`Line ${line} seems to have a placeholder, which is stored as written.`);
+      if (placeholder) doubts.add("seems to have a placeholder; write the value itself", `Line ${line} (${name})`);
       if (!variables.has(name)) firstLines.set(name, line);
       variables.set(name, value);
     }
     if (problems.length === PROBLEMS_MAX) break;
   }
-  return { variables, problems, warnings, references };
+  return { variables, problems, references };
 }
 
 /**

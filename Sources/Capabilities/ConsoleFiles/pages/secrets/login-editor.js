@@ -3,7 +3,6 @@
 
 import { h } from "../ui/dom.js";
 import { field, input, select, typeInto } from "../ui/forms.js";
-import { whiteSpaceWarning } from "../ui/white-space.js";
 import { toPairs, withPairs } from "./members.js";
 
 const ENGINES = { postgres: "PostgreSQL", mysql: "MySQL", mariadb: "MariaDB" };
@@ -31,11 +30,10 @@ export function loginEditor(text, passwords) {
     h(".columns", field("Engine", controls.engine), field("Host", controls.host)),
     h(".columns", field("Port", controls.port, "Optional."), field("Database", controls.dbname, "Optional.")),
     h(".columns", field("User name", controls.username), h(".with-button", field("Password", controls.password), generate)),
-    whiteSpaceWarning(controls.password, "the password"),
     others.length > 0 && h("small", `The value also has ${others.join(", ")}. See them under Key/value.`),
   );
 
-  function read(isLeaving) {
+  function read(_doubts, isLeaving) {
     const isTouched = (control) => control.value !== untouched.get(control);
     if (isLeaving && !Object.values(controls).some(isTouched)) return text;
     const members = new Map(pairs.map((pair) => [pair.Key, pair]));

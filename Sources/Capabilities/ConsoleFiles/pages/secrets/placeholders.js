@@ -6,19 +6,18 @@ const REFERENCES = [
   ...["op://", "{{ op://", "{{op://", "keeper://", "@Microsoft.KeyVault(", "{{resolve:"],
   ...["ref+vault://", "ref+awssecrets://", "ref+awsssm://"],
 ];
-/** What templating tools and sample files put around a name. */
+/** What templating tools put around a name, and how that name must look if passwords have the same delimiters. */
 const DELIMITERS = [
-  ["((", "))"],
-  ["#{", "}#"],
-  ["__", "__"],
-  ["#{", "}"],
-  ["@", "@"],
-  ["%env(", ")%"],
-  ["%{", "}"],
-  ["<", ">"],
+  { opening: "((", closing: "))" },
+  { opening: "#{", closing: "}#" },
+  { opening: "#{", closing: "}" },
+  { opening: "%env(", closing: ")%" },
+  { opening: "%{", closing: "}" },
+  { opening: "__", closing: "__", name: /^[^a-z]+$/ },
+  { opening: "@", closing: "@", name: /\./ },
 ];
-/** How references begin that can be part of a longer value. */
-const INLINE_MARKERS = ["<path:", "${vault:", "<%="];
+/** References that can be part of a longer value. */
+const INLINE_REFERENCE = /<%=|\$\{vault:|ref\+\w+:\/\/|\{\{ *(vault_|lookup\(|secrets\.|secret:|ssm:|\.Values\.)/;
 
 /**
  * Returns the text inside, if the whole text is enclosed in one pair of these delimiters.
@@ -70,7 +69,12 @@ function hasExpression(value) {
 export function placeholderIn(value) {
   if (isReference(value)) return "reference";
   const trimmed = value.trim();
-  const isDelimited = DELIMITERS.some(([open, close]) => /^[\w.: -]{2,}$/.test(between(trimmed, open, close) ?? ""));
-  const hasMarker = INLINE_MARKERS.some((marker) => value.includes(marker)) || /ref\+\w+:\/\//.test(value);
-  return isDelimited || hasMarker || hasExpression(value) ? "possible" : undefined;
+  const isDelimited = DELIMITERS.some(({ opening, closing, name = /./ }) => {
+    const inside = between(trimmed, opening, closing) ?? "";
+    return /^[\w.: -]{2,}$/.test(inside) && name.test(inside);
+  });
+  const isExpression = between(trimmed, "{{", "}}") !== undefined && hasExpression(value);
+  const hasPath = value.includes("<path:") && value.includes("#", value.indexOf("<path:"));
+  const isInURL = value.includes("://") && value.includes("}}@");
+  return isDelimited || isExpression || hasPath || isInURL || INLINE_REFERENCE.test(value) ? "possible" : undefined;
 }

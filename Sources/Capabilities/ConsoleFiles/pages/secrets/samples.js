@@ -4,7 +4,8 @@ import { session } from "../api/session.js";
 import { copyable, switcher } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { quiet } from "../ui/layout.js";
-import { shellWord, terminalNote, withNote } from "./usage.js";
+import { shellWord } from "./run-line.js";
+import { terminalNote, withNote } from "./usage.js";
 
 const VALUE_FILE = "secret.txt";
 const words = (name, joiner) => name.replace(/([a-z])([A-Z])/g, `$1${joiner}$2`).toLowerCase();
@@ -38,7 +39,7 @@ export function samples(read) {
     language = name;
     update();
   });
-  return { element: [h(".row.spread", languages, h("small", `The code reads the value from ${VALUE_FILE}.`)), place], update };
+  return { element: [h(".row.spread", languages, h("small", `The code stores every byte of ${VALUE_FILE}, also a final line break.`)), place], update };
 }
 
 function calls(secret, policy) {

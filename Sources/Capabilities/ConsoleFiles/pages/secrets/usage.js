@@ -7,13 +7,13 @@ import { copyable, switcher } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { field, select } from "../ui/forms.js";
 import { asked, card, link } from "../ui/layout.js";
+import { GROUP_RESULT, groupRunLine, variableOf, variableRunLine } from "./run-line.js";
 
 const PARTS = { whole: "The whole value", all: "All keys of its JSON" };
 const SDK_NOTE = "The SDK finds its credentials as usual.";
 /** Characters that a terminal or editor may interpret even inside quotes. */
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/u;
 
-export const shellWord = (text) => (/^[\w/+.@:-][\w/+=.@:-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 /** Says where a `conclave` command runs. It has no --endpoint-url, which would switch off the profile of `conclave login`. */
 export const terminalNote = () => [" Run it where ", h("code", "conclave whoami"), " shows this cluster."];
 /** Says how to start code that has no credentials of its own, since an SDK would otherwise take those for AWS. */
@@ -21,32 +21,15 @@ export const withNote = (program) => [" To try it with your own sign-in, run ", 
 /** For printable text, a JSON string is also a valid Python and YAML string. */
 const literal = JSON.stringify;
 
-/**
- * Builds an environment variable name from the words of `text`. `padding` is appended to a single word, so that
- * prod/path does not set PATH.
- */
-export function variableOf(text, padding) {
-  const words = text.toUpperCase().match(/[A-Z\d]+/g) ?? ["MY"];
-  return [...words, ...(words.length > 1 ? [] : [padding])].join("_").replace(/^\d/, "_$&");
-}
-
 const isVariable = (key) => /^[A-Z_][A-Z\d_]*$/.test(key);
 /** Whether all keys look like environment variables, as in a .env file. A program then expects one variable per key. */
 export const areVariables = (keys = []) => keys.length > 0 && keys.every(isVariable);
 
-/**
- * Derives a variable name, such as DB_PASSWORD for the key `password` of prod/db. A key that is already a variable name
- * is used as is.
- */
-const variable = ({ name, key = "" }) => (isVariable(key) ? key : variableOf(`${name.split("/").at(-1)} ${key}`, "SECRET"));
-
-function run(use) {
-  const { id, key, isAll } = use;
-  const assignment = `${variable(use)}=${id}${key ? `#${key}` : ""}`;
-  const option = isAll ? `--secret${id.startsWith("-") ? "=" : " "}${shellWord(id)}` : `--env ${shellWord(assignment)}`;
-  const what = isAll ? "a variable for each key, in upper case" : "the value in this variable";
+function run({ id, name, key, isAll }) {
+  const code = isAll ? groupRunLine([["--secret", id]]) : variableRunLine(variableOf(name, key), `${id}${key ? `#${key}` : ""}`);
+  const what = isAll ? GROUP_RESULT : "the value in this variable";
   const note = [`The program starts with ${what}. Add `, h("code", "--restart"), " to restart it when the secret changes."];
-  return { code: `conclave run ${option} -- ./app`, note: [note, terminalNote()] };
+  return { code, note: [note, terminalNote()] };
 }
 
 function python({ id, key, isAll, isBinary }) {
@@ -72,8 +55,7 @@ function javaScript({ id, key, isAll, isBinary }) {
   return { code: lines.join("\n"), note: [SDK_NOTE, withNote("node app.mjs")], trust: "NODE_EXTRA_CA_CERTS", isSDK: true };
 }
 
-function externalSecret(use) {
-  const { id, name, key, isAll } = use;
+function externalSecret({ id, name, key, isAll }) {
   // Limit the name to 63 characters, which Kubernetes accepts everywhere.
   const target = (name.toLowerCase().slice(-63).match(/[a-z\d]+/g) ?? ["secret"]).join("-");
   // External Secrets Operator reads `property` as a GJSON path and escapes only dots itself, so escape the other
@@ -81,7 +63,7 @@ function externalSecret(use) {
   const property = key && `        property: ${literal(key.replace(/[!-,/;-@[-^`{-~]/g, "\\$&"))}`;
   const source = isAll
     ? ["  dataFrom:", "    - extract:", `        key: ${literal(id)}`]
-    : ["  data:", `    - secretKey: ${literal(variable(use).slice(0, 253))}`, "      remoteRef:", `        key: ${literal(id)}`, property];
+    : ["  data:", `    - secretKey: ${literal(variableOf(name, key).slice(0, 253))}`, "      remoteRef:", `        key: ${literal(id)}`, property];
   const head = ["apiVersion: external-secrets.io/v1", "kind: ExternalSecret", "metadata:", `  name: ${literal(target)}`];
   const lines = [...head, "spec:", "  secretStoreRef:", "    name: conclave", ...source];
   const note = [

@@ -1,15 +1,16 @@
 // Editors for a secret's value: key/value rows, plain text, or a .env file.
-// Each editor has an `element` and `read`, which returns the text. `read(true)` is called when switching to another
-// editor.
+// Each editor has an `element` and `read`, which takes the form's `Doubts`, and returns the text to store. The views of
+// `valueEditor` return their text uncorrected, and receive `true` as a second argument when another view is chosen.
 
 import { switcher } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
+import { Doubts } from "../ui/doubts.js";
 import { field, textarea, typeInto, withLineEnds } from "../ui/forms.js";
 import { pairsEditor } from "../ui/pairs.js";
-import { valueField, whiteSpaceWarning } from "../ui/white-space.js";
 import { dotenvEditor } from "./dotenv-editor.js";
 import { generator } from "./generator.js";
 import { isSameValue, toPairs, withPairs } from "./members.js";
+import { typedText } from "./value-doubts.js";
 
 const [ROWS, PLAIN, DOTENV] = ["Key/value", "Plain text", ".env file"];
 
@@ -28,24 +29,27 @@ function rowsEditor(text, passwords, masked) {
       row.isJSON = false;
       typeInto(cell, password);
     }, `a value for ${of}`);
-  const editor = pairsEditor("row", rows, (row, cell, of) => [generate(row, cell, of), whiteSpaceWarning(cell, `the value of ${of}`)]);
-
-  function read() {
-    const [first, second] = editor.filled();
-    return first && !first.Key && !second ? first.Value : withPairs(text, editor.read());
-  }
+  const editor = pairsEditor("row", rows, generate);
+  const isPlain = () => editor.filled().length === 1 && !editor.filled()[0].Key;
+  const read = () => (isPlain() ? editor.filled()[0].Value : withPairs(text, editor.read()));
 
   const isHiding = rows.some((row) => row.isMasked);
   const hint = isHiding ? "Click into a value to see it." : "For a single value, such as a token, leave the key empty.";
-  return { element: h(".stack.value-rows", h("small", hint, " You can paste a .env file into an empty key."), editor.element), read };
+  return { element: h(".stack.value-rows", h("small", hint, " You can paste a .env file into an empty key."), editor.element), read, isPlain };
 }
 
-export function plainEditor(text) {
+function plainView(text) {
   const area = textarea({ rows: 6, value: text });
-  return { element: valueField("Value", area), area, read: () => withLineEnds(area.value, text) };
+  return { element: field("Value", area), area, read: () => withLineEnds(area.value, text) };
 }
 
-/** White space means nothing in Base64, so this editor drops it without a warning. */
+/** `stored` is the value that is being edited, if `text` is not. */
+export function plainEditor(text, stored = text) {
+  const { element, read } = plainView(text);
+  return { element, read: (doubts) => typedText(read(), doubts, "The value", stored) };
+}
+
+/** White space means nothing in Base64, so this editor drops it. */
 export function base64Editor(text) {
   const area = textarea({ rows: 6, value: text });
   return { element: field("Value in Base64", area), read: () => area.value.replace(/\s/g, "") };
@@ -56,19 +60,19 @@ export function base64Editor(text) {
  * is inserted at the cursor.
  */
 function generatingEditor(text, passwords) {
-  const { element, area, read } = plainEditor(text);
+  const { element, area, read } = plainView(text);
   const generate = passwords.button((password) => {
     const [start, end] = /^\{|\s/.test(area.value.trim()) ? [area.selectionStart, area.selectionEnd] : [0, area.value.length];
     typeInto(area, area.value.slice(0, start) + password + area.value.slice(end));
     area.setSelectionRange(start, start + password.length);
   }, "a value");
-  return { element: h(".stack", element, generate), read };
+  return { element: h(".stack", element, generate), read, isPlain: () => true };
 }
 
-export function textEditor(text) {
+export function textEditor(text, stored = text) {
   const passwords = generator();
   const { element, read } = generatingEditor(text, passwords);
-  return { element: h(".stack", element, passwords.element), read };
+  return { element: h(".stack", element, passwords.element), read: (doubts) => typedText(read(), doubts, "The value", stored) };
 }
 
 /**
@@ -81,9 +85,13 @@ export function valueEditor(text, { isMasked = false, more = {}, onDotenv } = {}
   const fileEditor = (now) => dotenvEditor(now, onDotenv && "Choose below how its variables are stored.");
   const editors = { [ROWS]: (now) => rowsEditor(now, passwords, masked), [PLAIN]: generatingEditor, [DOTENV]: fileEditor, ...more };
   const place = h("div", { onpaste });
-  let editor;
+  /** The values of members that were stored, or quoted in JSON or a .env file, and so are meant as they are. */
+  const exact = new Set(toPairs(text)?.map(({ Value }) => Value));
+  let editor, opened;
   const views = switcher("Form of the value", Object.keys(editors), !text || toPairs(text) ? ROWS : PLAIN, (view) => {
-    editor = editors[view](editor?.read(true) ?? text, passwords);
+    const now = editor ? readView(new Doubts(), true) : text;
+    editor = editors[view](now, passwords);
+    opened = { view, values: new Set(toPairs(now)?.map(({ Value }) => Value)) };
     passwords.element.hidden = view === DOTENV;
     if (view === DOTENV) onDotenv?.();
     fill(place, editor.element);
@@ -99,10 +107,22 @@ export function valueEditor(text, { isMasked = false, more = {}, onDotenv } = {}
     if (editor.paste?.(pasted)) show(ROWS);
   }
 
-  function read() {
-    const value = editor.read();
+  function readView(doubts, isLeaving) {
+    const entered = editor.read(doubts, isLeaving);
+    const quoted = opened.view === DOTENV || editor.isPlain?.() ? toPairs(entered.replace(/^\uFEFF/, "")) : [];
+    for (const { Value } of quoted ?? []) if (!opened.values.has(Value)) exact.add(Value);
+    return entered;
+  }
+
+  function read(doubts) {
+    const entered = readView(doubts, false);
+    const value = editor.isPlain?.() ? typedText(entered, doubts, "The value", text) : entered;
     if (!value) throw new Error("The value is empty. Enter the secret's value.");
-    return value;
+    const pairs = toPairs(value);
+    if (!pairs || value === text) return value;
+    const stored = new Map(toPairs(text)?.map(({ Key, Value }) => [Key, Value]));
+    const typed = (pair) => ({ ...pair, Value: typedText(pair.Value, doubts, `“${pair.Key}”`, stored.get(pair.Key)) });
+    return withPairs(value, pairs.map((pair) => (pair.isJSON || exact.has(pair.Value) ? pair : typed(pair))));
   }
 
   return { element: h(".stack", views, place, passwords.element), read };

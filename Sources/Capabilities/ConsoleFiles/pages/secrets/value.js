@@ -5,8 +5,8 @@ import { ask, button, copy } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { address, card, quiet } from "../ui/layout.js";
 import { noteIfLacking } from "../ui/rights.js";
-import { parsed } from "./members.js";
 import { needs } from "./needs.js";
+import { doubtReplacement } from "./value-doubts.js";
 import { base64Editor, valueEditor } from "./value-editor.js";
 import { valueView } from "./value-view.js";
 
@@ -54,14 +54,12 @@ async function edit(secret) {
   // Remember every request token: an attempt without a response may still have been stored, and its token can be reused
   // only for the same text.
   const tokens = [];
-  let sent, doubted, warnedOf;
+  let sent, warnedOf;
 
-  async function change() {
-    if (parsed(old?.text) instanceof Object && parsed(editor.read()) === undefined && doubted !== editor.read()) {
-      doubted = editor.read();
-      throw new Error("The old value is JSON, and this one is not. Fix the value, or save again to store it as it is.");
-    }
-    const text = editor.read();
+  async function change(doubts) {
+    const text = editor.read(doubts);
+    doubtReplacement(old, { text }, doubts, "The stored value");
+    doubts.refuse();
     const value = old?.isBinary ? { SecretBinary: text } : { SecretString: text };
     const described = await ifAllowed(secrets("DescribeSecret", { SecretId: secret.ARN }));
     if (old && ![old.version, ...tokens].includes(await latestVersion(secret, described))) {

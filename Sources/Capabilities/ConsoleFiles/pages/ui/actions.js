@@ -72,11 +72,14 @@ async function reported(change, element, title) {
   }
 }
 
-/** Opens a confirmation dialog. When `change` succeeds, the dialog closes and the message `done` is shown. */
+/**
+ * Opens a confirmation dialog. `change` receives the form's `Doubts`. When it succeeds, the dialog closes and the message
+ * `done` is shown.
+ */
 export function ask({ title, content, label = "Save", tone, needs, change, done, next }) {
   const dialog = openDialog(title, (close) =>
-    form(content, [submitButton(label, tone, needs), button("Cancel", close, { autofocus: tone === "bad" })], async () => {
-      await reported(change, dialog, title);
+    form(content, [submitButton(label, tone, needs), button("Cancel", close, { autofocus: tone === "bad" })], async (doubts) => {
+      await reported(() => change(doubts), dialog, title);
       close();
       changed(done, next?.());
     }),

@@ -1,6 +1,7 @@
 // Fields and forms.
 
-import { fill, h, newID } from "./dom.js";
+import { fill, h, newID, notice } from "./dom.js";
+import { Doubts, Refusal } from "./doubts.js";
 import { problem } from "./problem.js";
 import { guarded } from "./rights.js";
 
@@ -65,19 +66,32 @@ export async function once(element, work, onError) {
   }
 }
 
-/** Creates a form. Errors thrown by `submit` are shown below the buttons, and the input is preserved. */
+/**
+ * Creates a form. Errors thrown by `submit` are shown below the buttons, and the input is preserved. `submit` receives a
+ * new `Doubts`. Only the button of their refusal waives them, for one attempt.
+ */
 export function form(content, buttons, submit) {
   const alert = h("div", { role: "alert" });
   const element = h("form.stack", content, h(".row.buttons", buttons), alert);
+  let waived;
   async function send() {
-    await submit();
+    await submit(new Doubts(waived));
     delete element.dataset.unsaved;
+  }
+  function refusalNotice({ lines }) {
+    const waive = () => {
+      waived = lines;
+      element.requestSubmit();
+      waived = undefined;
+    };
+    const waiver = h(".row", h("button", { type: "button", onclick: waive }, "Continue anyway"));
+    return notice("bad", "Nothing was saved. Correct this, or continue with it as it is.", lines.map((line) => h("p", line)), waiver);
   }
   element.onsubmit = (event) => {
     event.preventDefault();
     fill(alert);
     once(element, send, (error) => {
-      fill(alert, problem(error));
+      fill(alert, error instanceof Refusal ? refusalNotice(error) : problem(error));
       alert.scrollIntoView({ block: "nearest" });
     });
   };
