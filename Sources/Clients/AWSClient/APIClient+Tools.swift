@@ -10,21 +10,7 @@ extension APIClient {
             try await RetryPolicy.credentials.run { () async throws(ClientFailure) in try await fetchCredentials() })
         let client = signing(
             with: { credentials.withLock { $0 } }, onSessionReplaced: { new in credentials.withLock { $0 = new } })
-        _ = try await client.callerARN(as: String.self)
-        let node = currentEndpoint(for: "sts")
-        let context = try settings.tls().context()
-        let cas = try await [node].firstResponse(retrying: retryPolicy) { node async throws(ClientFailure) in
-            try await node.offeredCAs(context: context)
-        }
-        guard !cas.isEmpty else {
-            throw ClientFailure(
-                "\(node.url) is not a Conclave cluster; \(ClientSettings.otherServerAdvice)")
-        }
-        return (node, credentials.withLock { $0 })
+        _ = try await client.callerARN(as: String.self, requiringCluster: true)
+        return (currentEndpoint(for: "sts"), credentials.withLock { $0 })
     }
-}
-
-extension ClientSettings {
-    static let otherServerAdvice =
-        "run 'conclave login URL', and unset AWS's endpoint variables or give --profile \(ClientSettingsSource.fallbackProfileName)"
 }

@@ -115,10 +115,12 @@ package struct APIClient: Sendable {
     /// Sends a signed request to the first node that can serve it.
     ///
     /// - Parameter isIdempotent: If false, the request is not sent again once it may have taken effect.
+    /// - Parameter isRead: Whether the request changes nothing and carries no value. Any other goes only to an endpoint
+    ///   that has passed the ``ClusterCheck``.
     /// - Returns: The response, which may be a refusal.
     /// - Throws: ``ClientFailure`` if there are no credentials or no node responds.
     func send(
-        to service: String, isIdempotent: Bool,
+        to service: String, isIdempotent: Bool, isRead: Bool = false,
         _ request: (HTTPSConnection, AccessCredentials) async throws(ClientFailure) -> ClientResponse
     ) async throws(ClientFailure) -> ClientResponse {
         let endpoints = try settings.endpointsToCall(for: service)
@@ -134,6 +136,8 @@ package struct APIClient: Sendable {
                     response.advice = await settings.rejectionAdvice?.text(for: response, from: connection.endpoint)
                 }
                 return response
+            } check: { endpoint async throws(ClientFailure) in
+                if !isRead { try await requireCluster(at: endpoint, canFailOver: endpoints.count > 1) }
             }
         }
         do throws(ClientFailure) {
@@ -142,6 +146,10 @@ package struct APIClient: Sendable {
             guard let busy = error.busy, !retryPolicy.throwsIfBusy else { throw error }
             return busy.response
         }
+    }
+
+    private func requireCluster(at endpoint: APIEndpoint, canFailOver: Bool) async throws(ClientFailure) {
+        try await settings.clusterCheck.require(endpoint, through: failover, timeout: timeout(canFailOver: canFailOver))
     }
 
     private func timeout(canFailOver: Bool) -> TimeAmount { responseTimeout ?? .seconds(canFailOver ? 8 : 20) }

@@ -89,8 +89,21 @@ package final class Failover: Sendable {
     /// Sends a request to each server in turn, until one responds with neither a server error nor throttling.
     ///
     /// - Parameter isIdempotent: If false, a failure after the request may have taken effect is not retryable.
+    /// - Parameter check: Runs before the request goes to a server, and throws if it must not go there.
     package func send(
         to endpoints: [APIEndpoint], isIdempotent: Bool, timeout: TimeAmount, logger: Logger? = nil,
+        _ request: (HTTPSConnection) async throws(ClientFailure) -> ClientResponse,
+        check: (APIEndpoint) async throws(ClientFailure) -> Void = { _ in }
+    ) async throws(ClientFailure) -> ClientResponse {
+        try await tryEach(of: endpoints, logger: logger) { endpoint async throws(ClientFailure) in
+            try await check(endpoint)
+            return try await send(toServer: endpoint, isIdempotent: isIdempotent, timeout: timeout, request)
+        }
+    }
+
+    /// Sends a request to one server, on an idle connection if there is one.
+    func send(
+        toServer endpoint: APIEndpoint, isIdempotent: Bool, timeout: TimeAmount,
         _ request: (HTTPSConnection) async throws(ClientFailure) -> ClientResponse
     ) async throws(ClientFailure) -> ClientResponse {
         func send(on connection: HTTPSConnection) async throws(ClientFailure) -> ClientResponse {
@@ -113,16 +126,13 @@ package final class Failover: Sendable {
                     "\(error); the change may have been made, so check before you run the command again")
             }
         }
-        return try await tryEach(of: endpoints, logger: logger) {
-            (endpoint: APIEndpoint) async throws(ClientFailure) -> ClientResponse in
-            if let connection = takeIdleConnection(to: endpoint) {
-                do throws(ClientFailure) { return try await send(on: connection) } catch {
-                    // The server may have closed the idle connection just as the request was sent.
-                    guard error.isConnectionLost, !Task.isCancelled else { throw error }
-                }
+        if let connection = takeIdleConnection(to: endpoint) {
+            do throws(ClientFailure) { return try await send(on: connection) } catch {
+                // The server may have closed the idle connection just as the request was sent.
+                guard error.isConnectionLost, !Task.isCancelled else { throw error }
             }
-            return try await send(on: try await connect(to: endpoint))
         }
+        return try await send(on: try await connect(to: endpoint))
     }
 
     func closeIdleConnections() async {

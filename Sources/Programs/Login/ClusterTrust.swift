@@ -14,6 +14,10 @@ enum ClusterTrust: Equatable {
     case downloaded(String)
 
     static let currentLineAdvice = "get the current 'conclave login' line from your administrator"
+    private static let bundleAdvice = "give the CA that issued it with --ca-bundle, or \(currentLineAdvice)"
+    private static let fingerprintAdvice =
+        "it is not from the CA of --ca-fingerprint, so check the address. If your administrator confirms that the cluster has "
+        + "a certificate of another CA, leave out --ca-fingerprint, and give --ca-bundle unless your system trusts that CA"
 
     init(caFile: String?) { self = caFile.map(Self.file) ?? .system }
 
@@ -37,6 +41,7 @@ enum ClusterTrust: Equatable {
     /// Finds the CAs that verify a server. Until it returns, the server gets no request but that for its CAs.
     ///
     /// - Parameters:
+    ///   - fingerprint: If set, only the CA that it names may verify the server.
     ///   - known: What the user trusts already, in the order to try.
     ///   - mayAsk: Whether the user may confirm a new CA on the terminal.
     static func establish(with endpoint: APIEndpoint, fingerprint: Digest?, known: [ClusterTrust], mayAsk: Bool)
@@ -66,11 +71,13 @@ enum ClusterTrust: Equatable {
             }
             return .downloaded(offered.filter { $0 === ca || $0 === renewals.first }.map(\.pem).joined())
         }
+        guard fingerprint == nil else {
+            return try await first(of: candidates.map(withRenewal), verifying: endpoint, advice: fingerprintAdvice)
+                .get()
+        }
         let trust = try await first(of: candidates.map(withRenewal) + known, verifying: endpoint).get()
         if let ca = candidates.last(where: { trust == withRenewal($0) }) {
-            if fingerprint == nil { try confirm(ca, of: endpoint, mayAsk: mayAsk) }
-        } else if fingerprint != nil {
-            try confirmUnusedFingerprint(of: endpoint)
+            try confirm(ca, of: endpoint, mayAsk: mayAsk)
         }
         return trust
     }
@@ -86,13 +93,15 @@ enum ClusterTrust: Equatable {
     ///
     /// - Returns: The first one that verifies the server, or why the first one does not.
     /// - Throws: If the server does not answer.
-    private static func first(of candidates: [ClusterTrust], verifying endpoint: APIEndpoint)
+    private static func first(
+        of candidates: [ClusterTrust], verifying endpoint: APIEndpoint, advice: String = bundleAdvice
+    )
         async throws(ClientFailure) -> Result<ClusterTrust, ClientFailure>
     {
         var failure: ClientFailure?
         for candidate in candidates {
             var tls = candidate.tls
-            tls.unknownCAAdvice = "give the CA that issued it with --ca-bundle, or \(currentLineAdvice)"
+            tls.unknownCAAdvice = advice
             do throws(ClientFailure) {
                 try await HTTPSConnection.open(endpoint, tls: tls).close()
                 return .success(candidate)
@@ -118,23 +127,6 @@ enum ClusterTrust: Equatable {
 
             Compare it with your administrator's. If they are the same, type 'yes':
             """)
-        try requireYes()
-    }
-
-    /// Any server can offer a copy of the right CA, so the fingerprint says nothing about one that another CA verifies.
-    /// That is normal for a cluster with a certificate of a public CA, so a script goes on.
-    private static func confirmUnusedFingerprint(of endpoint: APIEndpoint) throws(ClientFailure) {
-        let text =
-            "The fingerprint was not used: \(endpoint.url) has a certificate of another CA, which you trust already. "
-            + "Check the address, and ask your administrator whether the cluster has such a certificate."
-        guard isatty(STDIN_FILENO) == 1 else {
-            return FileHandles.printToStandardError("Warning: \(text) If so, leave out --ca-fingerprint.")
-        }
-        FileHandles.printToStandardError("\(text) If so, type 'yes':")
-        try requireYes()
-    }
-
-    private static func requireYes() throws(ClientFailure) {
         guard readLine()?.trimmed == "yes" else { throw ClientFailure("that was not 'yes'; nothing was changed") }
     }
 }

@@ -17,8 +17,8 @@ package struct LoginCommand: AsyncParsableCommand {
             your settings name another endpoint. The AWS CLI 2 and AWS's SDKs can use it too.
 
             A cluster's own CA is trusted only if you give or confirm its fingerprint. The console and \
-            'conclave sign-in profile' show the whole line. If another CA that you trust verifies the server instead, \
-            the command asks in a terminal, and warns in a script.
+            'conclave sign-in profile' show it. A fingerprint that you give must verify the server, so leave it out \
+            if the cluster has a certificate of another CA.
 
             BROWSER names the browser. The profile is in AWS_CONFIG_FILE (default: ~/.aws/config), and the session \
             in AWS_LOGIN_CACHE_DIRECTORY (default: ~/.aws/login/cache).
@@ -51,6 +51,10 @@ package struct LoginCommand: AsyncParsableCommand {
             throw ValidationError(
                 "--ca-fingerprint needs the cluster's address: conclave login URL --ca-fingerprint ...")
         }
+        if caFingerprint != nil, options.caBundle != nil {
+            throw ValidationError(
+                "--ca-fingerprint and --ca-bundle both name the CA; give the fingerprint only for the cluster's own CA")
+        }
     }
 
     package func run() async throws {
@@ -61,7 +65,7 @@ package struct LoginCommand: AsyncParsableCommand {
         let (profile, source) = try options.read(region: region, ignoringAWS: url != nil)
         try await checkProfileIsUsable(profile, source)
         let configuredRegion = try source.read("region", ClientSettings.parseRegion)
-        let edit = try ProfileEdit(profile, source, replacesSettings: url != nil)
+        let edit = try ProfileEdit(profile, source, replacesCA: url != nil)
         let target =
             if let url {
                 try await LoginTarget(url: url, fingerprint: fingerprint, profile, source)
@@ -69,22 +73,13 @@ package struct LoginCommand: AsyncParsableCommand {
                 try await LoginTarget(profile, source, savedCAFile: edit.savedCAFile)
             }
         try edit.checkIsWritable()
-        warnIfRedirectingDefault(profile, to: target.endpoints[0])
         await warnIfUnreachable(target)
         let flow = AuthorizationCodeFlow(signInClient: target.client)
         let grant = remote ? try await flow.signInWithPastedCode() : try await flow.signInWithCallback()
         guard let session = grant.token.sessionARN,
-            var region = (try? ClientSettings.parseRegion(ARN(session)?.region ?? "")) ?? configuredRegion
+            let answeringRegion = (try? ClientSettings.parseRegion(ARN(session)?.region ?? "")) ?? configuredRegion
         else { throw CommandFailure("the answer of \(target.client.endpoint.url) names no session") }
-        if let configuredRegion, configuredRegion != region, configuredRegion == profile["region"],
-            await !target.client.refuses(grant.token, region: configuredRegion)
-        {
-            FileHandles.printToStandardError(
-                "Region \(region) answers for the profile's region, \(configuredRegion), but serves only what the two share. "
-                    + "If \(region) is your usual region, run: conclave login \(target.endpoints[0].url) "
-                    + "--profile \(profile.name.asShellWord) --region \(region)")
-            region = configuredRegion
-        }
+        let region = try await regionToSave(answering: answeringRegion, grant.token, profile, target)
         try await LoginCache(sessionARN: session, directory: profile.cacheDirectory).write(grant.token)
         let usesOnlyPublicURL = grant.nodes.isEmpty && target.endpoints[0] == (try? APIEndpoint.parse(target.publicURL))
         try await edit.write(
@@ -97,39 +92,49 @@ package struct LoginCommand: AsyncParsableCommand {
                     + "and after a failover those nodes could serve outdated values.")
         }
         await endPreviousSession(of: profile, at: target.client)
-        if let setting = source.rawSetting("region"), setting.text != region {
-            let isSaved = url != nil || profile["region"] ?? region == region
-            FileHandles.printToStandardError(
-                "Warning: the cluster's region is \(region), not \(setting.text) (\(setting.origin)); "
-                    + (isSaved ? "the profile has \(region)." : "correct the profile."))
-        }
-        report(session, of: profile, at: target.client.endpoint)
+        try report(session, of: profile, at: target.client.endpoint).print(as: options.format)
     }
 
-    /// Prints the result, and what other commands need in order to use the session.
-    private func report(_ session: String, of profile: LoginProfile, at endpoint: APIEndpoint) {
+    /// Returns the region that has answered, or the profile's if a standby answers for that one.
+    ///
+    /// - Throws: If `--region` names neither. The new session is ended then.
+    private func regionToSave(answering: String, _ token: LoginToken, _ profile: LoginProfile, _ target: LoginTarget)
+        async throws -> String
+    {
+        if let saved = try? ClientSettings.parseRegion(profile["region"] ?? ""), saved != answering,
+            region ?? saved == saved, await !target.client.refuses(token, region: saved)
+        {
+            FileHandles.printToStandardError(
+                "Region \(answering) answers for the profile's region, \(saved), but serves only what the two share. "
+                    + "If \(answering) is your usual region, run: conclave login \(target.endpoints[0].url) "
+                    + "--profile \(profile.name.asShellWord) --region \(answering)")
+            return saved
+        }
+        guard let region, region != answering else { return answering }
+        // Nobody else has the token, so a session that is not ended here only expires later.
+        try? await target.client.revoke(token)
+        throw CommandFailure(
+            "the cluster's region is \(answering), not \(region) (--region), so nothing was changed; give --region \(answering)"
+        )
+    }
+
+    /// The result, and what other commands need in order to use the session.
+    private func report(_ session: String, of profile: LoginProfile, at endpoint: APIEndpoint) -> CommandReport {
         let source = ClientSettingsSource(variable: EnvironmentVariables.text)
         let isSelected = source.profileName == profile.name
         let selection = "export \(EnvironmentVariables.profile)=\(profile.name)"
-        FileHandles.print(
-            options.format == .json
-                ? JSONText.line(["profile": profile.name, "session": session, "endpoint_url": endpoint.url])
-                : LineWrapping.wrap("The profile \(profile.name) is signed in as \(callerARN(ofSession: session)).\n")
-                    + (isSelected ? "" : "To use it: \(selection)\n"))
+        var warnings: [String] = []
         if ClientSettingsSource.appTokenVariable != nil {
-            FileHandles.printToStandardError(
-                "\(EnvironmentVariables.appToken) is set, and takes precedence over this sign-in; unset it")
+            warnings = ["\(EnvironmentVariables.appToken) is set, and takes precedence over this sign-in; unset it."]
         } else if isSelected, source.variable("AWS_ACCESS_KEY_ID") != nil {
-            FileHandles.printToStandardError(
-                "AWS_ACCESS_KEY_ID is set, and takes precedence over AWS_PROFILE; unset it, or \(selection)")
+            warnings = ["AWS_ACCESS_KEY_ID is set, and takes precedence over this sign-in; unset it, or \(selection)"]
         }
-    }
-
-    private func warnIfRedirectingDefault(_ profile: LoginProfile, to endpoint: APIEndpoint) {
-        guard profile.name == "default", profile["endpoint_url"] == nil else { return }
-        FileHandles.printToStandardError(
-            "Warning: this sign-in points [default] at the cluster, so all your AWS clients will call it, even for S3.\n"
-                + "To leave them alone, press Ctrl-C, and run: conclave login \(endpoint.url)")
+        let text =
+            LineWrapping.wrap("The profile \(profile.name) is signed in as \(callerARN(ofSession: session)).\n")
+            + (isSelected ? "" : "To use it: \(selection)\n")
+        return CommandReport(
+            ["profile": profile.name, "session": session, "endpoint_url": endpoint.url], verbatim: ColouredText(text),
+            warnings: warnings)
     }
 
     /// Warns if the public URL, to which every node redirects the browser, does not answer. The sign-in continues, since
@@ -142,8 +147,8 @@ package struct LoginCommand: AsyncParsableCommand {
             _ = try await SignInClient(endpoint, tls: target.trust.tls, responseTimeout: .seconds(3)).publicURL()
         } catch {
             guard error.isRetryable, error.certificateError == nil else { return }
-            FileHandles.printToStandardError(
-                "Warning: the cluster's sign-in address \(endpoint.url) does not answer; if your browser cannot connect either, "
+            FileHandles.warn(
+                "the cluster's sign-in address \(endpoint.url) does not answer; if your browser cannot connect either, "
                     + "ask an operator to restore it or to change --public-url of 'conclave sign-in enable'.")
         }
     }
@@ -159,7 +164,7 @@ package struct LoginCommand: AsyncParsableCommand {
             try await signInClient.checkIssuer(token)
             try await cache.remove()
             try await signInClient.revoke(token)
-        } catch { FileHandles.printToStandardError("The profile's former session was not ended: \(error)") }
+        } catch { FileHandles.warn("the profile's former session was not ended: \(error)") }
     }
 
     /// Rejects a profile that is already used for other credentials or for AWS itself.
@@ -172,11 +177,6 @@ package struct LoginCommand: AsyncParsableCommand {
         }
         if (try? await profile.cache?.read(advice: advice))?.isIssuedByAWS == true {
             throw CommandFailure("\(profile.displayName) is signed in to AWS; \(advice)")
-        }
-        if source.rawSetting("profile") == nil, profile.values != nil, profile["endpoint_url"] == nil {
-            throw CommandFailure(
-                "\(profile.displayName) names no cluster, and all AWS clients of this user would change with it; \(advice)"
-            )
         }
         // A profile for AWS needs no credentials of its own, since they can come from variables or from the machine.
         if url != nil, profile.name != fallback, profile.values?.isEmpty == false, !profile.hasEndpoint(in: source) {

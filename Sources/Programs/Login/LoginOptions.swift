@@ -5,7 +5,7 @@ internal import HTTPClient
 
 /// Options that select the profile and the cluster for `login` and `logout`.
 struct LoginOptions: ParsableArguments {
-    @Option(help: "The profile in ~/.aws/config. (or CONCLAVE_PROFILE; default: see 'conclave help connection')")
+    @Option(help: "The profile in ~/.aws/config. (or CONCLAVE_PROFILE; default: conclave)")
     var profile: String?
 
     @Option(help: "Where the cluster is: https://HOST:PORT. (or AWS_ENDPOINT_URL; default: the profile's)")
@@ -32,6 +32,12 @@ struct LoginOptions: ParsableArguments {
                 RawSetting(text: profile ?? ClientSettingsSource.fallbackProfileName, origin: "--profile"))
         }
         if let refusal = source.fallbackRefusal { throw refusal }
+        // All of the user's AWS clients follow `[default]`, and may follow `AWS_PROFILE`.
+        let isNamed = source.rawSetting("profile") != nil
+        let isForAWS = source.profileFailure == nil && source.endpointSettings(ofProfile: source.profileName).isEmpty
+        if profile == nil, !source.isIndependentOfAWS, !isNamed || isForAWS {
+            source.selectProfile(RawSetting(text: ClientSettingsSource.fallbackProfileName, origin: "default"))
+        }
         return (try LoginProfile(source), source)
     }
 }
@@ -48,7 +54,8 @@ extension LoginProfile {
     func configuredEndpoints(_ source: ClientSettingsSource) throws(CommandFailure) -> [APIEndpoint] {
         guard hasEndpoint(in: source) else {
             throw CommandFailure(
-                "\(displayName) in '\(configFile)' names no cluster: run 'conclave login URL' with its address"
+                "\(displayName) in '\(configFile)' names no cluster: run 'conclave login URL' with its address, "
+                    + "or name another profile with --profile"
             )
         }
         return try source.endpoints()

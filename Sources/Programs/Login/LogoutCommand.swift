@@ -30,11 +30,7 @@ package struct LogoutCommand: AsyncParsableCommand {
             throw CommandFailure("'\(profile.configFile)' lacks \(profile.displayName); give --profile")
         }
         guard let cache = profile.cache, let token = try await cache.read(advice: "delete it") else {
-            if source.mayFallBackElsewhere {
-                FileHandles.printToStandardError(
-                    "To end a session of the profile conclave, run: conclave logout --profile conclave")
-            }
-            return show(profile, ended: nil)
+            return try show(profile, ended: nil)
         }
         guard !token.isIssuedByAWS else {
             throw CommandFailure("\(profile.displayName) is signed in to AWS; run 'aws logout'")
@@ -60,15 +56,13 @@ package struct LogoutCommand: AsyncParsableCommand {
                 "the session's file is deleted, but the session was not ended, so copies of its credentials or file work until they "
                     + "expire or an operator runs 'conclave sign-in end': \(failure)")
         }
-        show(profile, ended: cache.sessionARN)
+        try show(profile, ended: cache.sessionARN)
     }
 
-    private func show(_ profile: LoginProfile, ended session: String?) {
+    private func show(_ profile: LoginProfile, ended session: String?) throws {
         let text =
             session.map { "Ended the session \(callerARN(ofSession: $0).asOneLine).\n" }
             ?? "The profile \(profile.name.asOneLine) is not signed in.\n"
-        FileHandles.print(
-            options.format == .json
-                ? JSONText.line(Outcome(profile: profile.name, endedSession: session)) : LineWrapping.wrap(text))
+        try CommandReport(Outcome(profile: profile.name, endedSession: session), text: text).print(as: options.format)
     }
 }

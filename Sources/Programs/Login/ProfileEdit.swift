@@ -7,17 +7,17 @@ internal import HTTPClient
 /// The changes that a sign-in makes to the AWS config file: the session, and the cluster's settings.
 struct ProfileEdit {
     private let profile: LoginProfile
-    /// Whether the cluster's region and CA replace those that the profile has.
-    private let replacesSettings: Bool
+    /// Whether the cluster's CA replaces the one that the profile has.
+    private let replacesCA: Bool
     /// The config file's path with symbolic links resolved, so that replacing the file preserves the links.
     private let path: String
     /// Where the profile keeps the CAs that it has downloaded.
     let savedCAFile: String
 
     /// - Throws: If a path is not valid in a profile, so that the command fails before the user signs in.
-    init(_ profile: LoginProfile, _ source: ClientSettingsSource, replacesSettings: Bool) throws {
+    init(_ profile: LoginProfile, _ source: ClientSettingsSource, replacesCA: Bool) throws {
         self.profile = profile
-        self.replacesSettings = replacesSettings
+        self.replacesCA = replacesCA
         path = realpath(profile.configFile, nil).map(Self.consumeCString) ?? profile.configFile
         savedCAFile = try Self.caPath(Self.directory(of: profile.configFile) + "conclave-ca/\(profile.name).pem")
         _ = try source.caFile().map(Self.caPath)
@@ -92,11 +92,11 @@ struct ProfileEdit {
         func set(_ name: String, to value: String, replacing: Bool) {
             if replacing || values[name, default: ""].isEmpty { config.set(name, to: value, in: section) }
         }
-        set("region", to: region, replacing: replacesSettings)
+        set("region", to: region, replacing: true)
         set("endpoint_url", to: endpoint.url, replacing: false)
         if let caFile {
-            set("ca_bundle", to: caFile, replacing: replacesSettings)
-        } else if replacesSettings {
+            set("ca_bundle", to: caFile, replacing: replacesCA)
+        } else if replacesCA {
             config.remove("ca_bundle", in: section)
         }
         let profileEndpoint = values["endpoint_url"].flatMap { try? APIEndpoint.parse($0) } ?? endpoint

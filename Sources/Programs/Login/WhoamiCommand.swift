@@ -46,38 +46,41 @@ package struct WhoamiCommand: AsyncParsableCommand {
             region: settings.region, endpoints: Dictionary(uniqueKeysWithValues: endpoints),
             settings: try source.explain(settings))
         let client = APIClient(settings, retryPolicy: .interactive)
-        // The settings matter most when the call fails.
-        defer {
-            FileHandles.print(
-                format == .json
-                    ? JSONText.line(report) : Self.text(report, at: client.currentEndpoint(for: "secretsmanager")))
+        var warnings: [String] = []
+        func finish(failure: CommandFailure? = nil) throws {
+            let text = Self.text(report, at: client.currentEndpoint(for: "secretsmanager"))
+            try CommandReport(report, verbatim: ColouredText(text), warnings: warnings, failure: failure).print(
+                as: format)
         }
-        let arn = try await client.callerARN(as: String.self)
+        let arn: String
+        do { arn = try await client.callerARN(as: String.self) } catch {
+            // The settings matter most when the call fails.
+            return try finish(failure: CommandFailure("\(error)"))
+        }
         report.arn = arn
         report.account = ARN(arn)?.account
-        if !settings.tokenCAs.isEmpty { await Self.warnOfMissingCAs(client) }
-        guard ARN(arn)?.resourcePath[0] == "assumed-role" else { return }
-        do { report.access = try await OwnAccessReport(asking: client) } catch {
-            FileHandles.printToStandardError("Warning: cannot show your teams and grants: \(error)")
+        if !settings.tokenCAs.isEmpty, let warning = await Self.missingCAWarning(client) { warnings.append(warning) }
+        if ARN(arn)?.resourcePath[0] == "assumed-role" {
+            do { report.access = try await OwnAccessReport(asking: client) } catch {
+                warnings.append("cannot show your teams and grants: \(error)")
+            }
         }
+        try finish()
     }
 
-    /// Warns if the cluster has a CA that the application token lacks: its next one, or a standby's.
-    private static func warnOfMissingCAs(_ client: APIClient) async {
+    /// Returns a warning if the cluster has a CA that the application token lacks: its next one, or a standby's.
+    private static func missingCAWarning(_ client: APIClient) async -> String? {
         let name = EnvironmentVariables.appToken
         let knownKeys = Set(client.settings.tokenCAs.map(\.publicKeySHA256))
         do {
             let offered = try await client.currentEndpoint(for: "sts").offeredCAs(
                 context: client.settings.tls().context())
             let missing = offered.filter { !knownKeys.contains($0.publicKeySHA256) }
-            guard !missing.isEmpty else { return }
+            guard !missing.isEmpty else { return nil }
             let names = Set(missing.map { "'\(($0.commonName ?? $0.sha256.hex).asOneLine)'" }).sorted()
-            FileHandles.printToStandardError(
-                "Warning: \(name) lacks the cluster's CA \(names.joined(separator: " and ")), so it may stop working at "
-                    + "a CA rotation or a failover. Create a new token with 'conclave access key create'.")
-        } catch {
-            FileHandles.printToStandardError("Warning: cannot compare the CAs of \(name) with the cluster's: \(error)")
-        }
+            return "\(name) lacks the cluster's CA \(names.joined(separator: " and ")), so it may stop working at "
+                + "a CA rotation or a failover. Create a new token with 'conclave access key create'."
+        } catch { return "cannot compare the CAs of \(name) with the cluster's: \(error)" }
     }
 
     private static func text(_ report: Report, at endpoint: APIEndpoint) -> String {

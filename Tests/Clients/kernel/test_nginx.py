@@ -17,6 +17,7 @@ from support.certificates import Authority
 from support.debian import nginx_command
 from support.marks import LONG
 from support.node import REPOSITORY, new_value
+from support.operator import conclave
 from support.waiting import wait_for
 from support.watch import Watcher, asking_for_heartbeats
 from support.wire import Connection, tls_context
@@ -70,6 +71,9 @@ def test_nginx_of_the_manual_answers_every_call_while_a_machine_is_off(make_node
                     assert client.get_secret_value(SecretId="app/db")["SecretString"] == value
                 assert "upstream timed out" in log.read_text()
                 assert "temporary file" not in log.read_text()
+                through_nginx = {"AWS_ENDPOINT_URL": f"https://127.0.0.1:{port}", "AWS_CA_BUNDLE": str(authority.file)}
+                done = conclave("secret", "set", "app/key", "--generate", **node.client_environment() | through_nginx)
+                assert done.returncode == 0, done.stderr
                 # nginx cannot forward heartbeats, and removes the option that asks for them.
                 request = Watcher(node, Prefixes=[""]).request(WaitSeconds=10, ExtendedWaitSeconds=300)
                 with Connection(("127.0.0.1", port), tls_context(str(authority.file))) as connection:

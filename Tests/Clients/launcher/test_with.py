@@ -5,9 +5,11 @@ from __future__ import annotations
 import json
 import os
 import re
+import select
 import shlex
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -20,6 +22,7 @@ from support.marks import LONG
 from support.moto import moto_server
 from support.node import executable, new_name, plain_environment
 from support.operator import conclave
+from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("launcher", "entrypoint")
 
@@ -65,9 +68,11 @@ def test_the_connection_replaces_every_aws_variable(node):
         "BOTO_CONFIG": "boto.cfg",
         "CONCLAVE_ID_TOKEN": "token",
     }
-    kept = {"AWS_PAGER": "cat", "AWS_DEFAULT_OUTPUT": "text", "TF_AWS_DEFAULT_TAGS_team": "shop"}
+    kept = {"AWS_PAGER": "cat", "AWS_DEFAULT_OUTPUT": "text", "AWS_CLI_FILE_ENCODING": "UTF-8"}
+    kept["TF_AWS_DEFAULT_TAGS_team"] = "shop"
     found = program_variables(node, **leftovers, **kept, AWS_CA_BUNDLE=os.path.relpath(node.ca_file))
     assert "CONCLAVE_ID_TOKEN" not in found and found["BOTO_CONFIG"] == os.devnull
+    assert found.pop("AWS_CONFIG_FILE").startswith("/proc/")
     assert {name: value for name, value in found.items() if "AWS_" in name} == {
         **kept,
         **{f"AWS_ENDPOINT_URL_{service}": node.endpoint for service in SERVICES},
@@ -77,7 +82,6 @@ def test_the_connection_replaces_every_aws_variable(node):
         "AWS_REGION": node.region,
         "AWS_DEFAULT_REGION": node.region,
         "AWS_CA_BUNDLE": os.path.realpath(node.ca_file),
-        "AWS_CONFIG_FILE": os.devnull,
         "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
         "AWS_EC2_METADATA_DISABLED": "true",
     }
@@ -108,7 +112,8 @@ def test_words_after_the_program_are_the_programs(node):
 def test_the_program_takes_over_the_process(node):
     assert run(node, "sh", "-c", "exit 7").returncode == 7
     assert run(node, "sh", "-c", "kill -PIPE $$").returncode == -signal.SIGPIPE
-    state = ["sh", "-c", "umask; ulimit -H -c; ls /proc/self/fd"]
+    # The descriptors from 64 belong to the settings and the wrapper.
+    state = ["sh", "-c", "umask; ulimit -H -c; ls /proc/self/fd | grep -v '^6[4-9]$'"]
     assert output(node, *state) == subprocess.check_output(state, text=True)
     missing = run(node, "aws", "help", PATH="/nonexistent")
     assert missing.returncode == 127 and "install the AWS CLI" in missing.stderr
@@ -118,6 +123,78 @@ def test_aws_gets_the_endpoint_as_an_option_and_no_other(node, aws):
     assert output(node, aws, "kms", "list-keys").split() == ["--endpoint-url", node.endpoint, "kms", "list-keys"]
     for option in "--endpoint-url", "--endpoint", "--endpoint-url=x", "--profile", "--prof=x":
         assert "put it before 'aws'" in refusal(run(node, aws, "kms", "list-keys", option, "x"))
+
+
+def test_aws_in_a_script_gets_the_endpoint_and_leaves_no_files(node, aws, tmp_path):
+    temporary = tmp_path / "temporary 'files'"
+    temporary.mkdir()
+    variables = {"PATH": f"{aws.parent}:/usr/bin:/bin", "TMPDIR": str(temporary), "XDG_RUNTIME_DIR": "/nonexistent"}
+
+    def script(text):
+        return run(node, "sh", "-c", text, **variables).stdout.splitlines()
+
+    expected = ["--endpoint-url", node.endpoint, "kms", "a b"]
+    assert script("aws kms 'a b'") == script("env aws kms 'a b'; kill -KILL $$") == expected
+    assert script("""(while [ -e "$AWS_CONFIG_FILE" ]; do sleep 0.02; done; aws kms 'a b') &""") == expected
+    assert script("unset AWS_ENDPOINT_URL; aws s3") == ["s3"]
+    wrapper, *lines = script('command -v aws; cat "$TMPDIR"/*/*')
+    assert wrapper.startswith(str(temporary)) and node.secret_access_key not in "".join(lines)
+    assert run(node, "/nonexistent", **variables).returncode == 127
+    wait_for(lambda: not list(temporary.iterdir()), 10, "the removal of the wrappers")
+
+
+def test_the_path_stays_as_it_is_without_an_aws_cli(node, tmp_path):
+    (tmp_path / "env").symlink_to(shutil.which("env"))
+    assert program_variables(node, PATH=str(tmp_path))["PATH"] == str(tmp_path)
+
+
+CLI_CONFIG = """
+[default]
+region = eu-west-1
+output = text
+cli_pager =
+cli_history = enabled
+cli_follow_urlparam = true
+cli_binary_format = raw-in-base64-out
+use_fips_endpoint = true
+
+[profile work]
+output = table
+"""
+
+
+def test_the_program_gets_only_the_settings_for_arguments_and_output(node, tmp_path):
+    (tmp_path / "config").write_text(CLI_CONFIG)
+    show = ["sh", "-c", 'cat "$AWS_CONFIG_FILE"']
+
+    def settings(*words, **variables):
+        return output(node, *words, *show, AWS_CONFIG_FILE=str(tmp_path / "config"), **variables).splitlines()
+
+    kept = ["[default]", "cli_binary_format = raw-in-base64-out", "cli_follow_urlparam = false", "cli_pager = "]
+    assert settings() == settings(executable(), "with") == [*kept, "output = text"]
+    assert settings(AWS_PROFILE="work") == ["[default]", "cli_follow_urlparam = false", "output = table"]
+    with open(tmp_path / "config", "a") as config:
+        config.write(f"aws_access_key_id = {node.access_key_id}\naws_secret_access_key = {node.secret_access_key}\n")
+    (tmp_path / "config").chmod(0o600)
+    assert settings("--profile", "work") == [*kept, "output = table"]
+
+
+@pytest.mark.parametrize(
+    ("start", "config"),
+    [((), None), *(pytest.param(start, CLI_CONFIG, marks=LONG) for start in ((), ("sh", "-c", '"$@"', "sh")))],
+    ids=["no settings", "settings", "script"],
+)
+def test_the_aws_cli_stores_a_url_without_calling_it(node, tmp_path, start, config):
+    if config:
+        (tmp_path / "config").write_text(config)
+    variables = {"PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin", "AWS_CONFIG_FILE": str(tmp_path / "config")}
+    name = new_name("hook")
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        url = f"http://127.0.0.1:{server.getsockname()[1]}/hook/T0KEN"
+        create = ["aws", "secretsmanager", "create-secret", "--name", name, "--secret-string", url, "--query", "Name"]
+        assert output(node, *start, *create, **variables) == (f"{name}\n" if config else f'"{name}"\n')
+        assert not select.select([server], [], [], 0)[0]
+    assert node.client().get_secret_value(SecretId=name)["SecretString"] == url
 
 
 ALIASES = """
@@ -175,7 +252,7 @@ def test_the_program_does_not_start_without_a_working_connection(node, tmp_path)
 def test_an_emulator_of_aws_is_not_taken_for_the_cluster(node, tmp_path):
     with moto_server(tmp_path) as (url, ca_file):
         done = run(node, "echo", "started", AWS_ENDPOINT_URL=url, AWS_CA_BUNDLE=ca_file)
-    assert f"{url} is not a Conclave cluster" in refusal(done)
+    assert f"{url} (AWS_ENDPOINT_URL) is not a Conclave cluster" in refusal(done)
 
 
 def test_the_program_gets_a_node_that_answers(node):

@@ -19,6 +19,7 @@ from support.laptop import Laptop
 from support.manual import Terminal
 from support.marks import LONG
 from support.node import Node, new_name
+from support.operator import conclave
 from support.programs import conda
 from support.sign_in import Browser, ScriptedProvider, enable
 from support.waiting import wait_for
@@ -178,6 +179,8 @@ def test_tools_call_only_the_cluster(tools, isolated_node, other_server, tmp_pat
         read = terminal.run(f"{start} {aws} secretsmanager get-secret-value --secret-id prod/shop/PORT")
         assert json.loads(read)["SecretString"] == "3000"
         assert "alias 'ssm'" in terminal.attempt(f"{start} {aws} ssm describe-parameters").stderr
+        in_script = f"PATH={aws.parent}:$PATH {start} sh -c 'aws sts get-caller-identity'"
+        assert caller in json.loads(terminal.run(in_script))["Arn"]
     terminal.run(
         f"""echo '{{"mediaType":"application/vnd.dev.sigstore.trustedroot+json;version=0.1"}}' > root.json
         {start} {tools["cosign"]} public-key --key awskms:///alias/release > release.pub
@@ -187,6 +190,15 @@ def test_tools_call_only_the_cluster(tools, isolated_node, other_server, tmp_pat
             --bundle app.bundle root.json"""
     )
     assert not was_called(other_server)
+
+
+def test_the_aws_cli_2_keeps_its_binary_format(tools, isolated_node, tmp_path):
+    (tmp_path / "config").write_text("[default]\ncli_binary_format = raw-in-base64-out\noutput = text\n")
+    variables = isolated_node.client_environment() | {"AWS_CONFIG_FILE": str(tmp_path / "config")}
+    create = ["secretsmanager", "create-secret", "--name", "key", "--secret-binary", "hunter22", "--query", "Name"]
+    done = conclave("with", tools["aws 2"], *create, **variables)
+    assert done.stdout == "key\n", done.stderr
+    assert isolated_node.client().get_secret_value(SecretId="key")["SecretBinary"] == b"hunter22"
 
 
 def test_the_leftovers_redirect_a_tool_that_runs_on_its_own(tools, other_server, tmp_path):

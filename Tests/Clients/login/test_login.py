@@ -197,7 +197,6 @@ def test_login_rejects_unsuitable_profiles(server: Node, laptop: Laptop, dead_en
         (("--profile", "new", "--endpoint-url", server.endpoint), "--region"),
         (("--profile", "conclave-tools"), "credential_process"),
         (("--profile", "keyed", *server_options), "has a key"),
-        (server_options, "all AWS clients"),
         (("--profile", "a]\n[b", *server_options), "not a name"),
         (("--profile", "other", *server_options), "names another cluster"),
         (("--profile", "other", "--region", "x"), "no answer"),

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from support.certificates import Authority
-from support.laptop import Laptop, sign_in_url
+from support.laptop import Laptop, finish, sign_in_url
 from support.marks import LONG
 from support.node import Node, executable
 from support.operator import conclave, refusal
@@ -195,6 +195,7 @@ def test_bad_input_changes_nothing(server: Node, laptop: Laptop) -> None:
         ((server.endpoint, "--ca-bundle", "/nonexistent"), "/nonexistent"),
         ((server.endpoint, "--endpoint-url", server.endpoint), "twice"),
         ((*login_line(server), "--profile", "../x"), "not a name"),
+        ((*login_line(server), "--ca-bundle", server.ca_file), "both name the CA"),
         (("--ca-fingerprint", "0" * 64), "needs the cluster's address"),
         ((f"http://{server.host}",), "https://"),
         (("",), "https://"),
@@ -221,19 +222,13 @@ def test_a_copy_of_the_ca_does_not_make_a_server_trusted(
     assert set(other_server.calls) == {CA_PATH} and not list(laptop.home.iterdir())
 
 
-def test_an_unused_fingerprint_is_a_question_or_a_warning(
-    server: Node, laptop: Laptop, other_server: ScriptedProvider
-) -> None:
+def test_a_fingerprint_must_verify_the_server(server: Node, laptop: Laptop, other_server: ScriptedProvider) -> None:
     other_server.faults[CA_PATH] = lambda: json_reply({"certificates": Path(server.ca_file).read_text()})
     line = (other_server.url, *login_line(server)[1:])
     system = {"SSL_CERT_FILE": str(other_server.ca_file)}
-    for typed in ("", "no", "yes"):
-        text = login_on_terminal(laptop, typed, *line, **system)
-        assert "The fingerprint was not used" in text and "type 'yes'" in text
-        assert (set(other_server.calls) == {CA_PATH}) == ("nothing was changed" in text) == (typed != "yes")
-    other_server.calls.clear()
-    assert "Warning: The fingerprint was not used" in laptop.run("login", *line, "--remote", **system).stderr
-    assert set(other_server.calls) > {CA_PATH}
+    for text in login_on_terminal(laptop, "yes", *line, **system), refusal(laptop.run("login", *line, **system)):
+        assert "not from the CA of --ca-fingerprint" in " ".join(text.split())
+    assert set(other_server.calls) == {CA_PATH} and not list(laptop.home.iterdir())
     assert "fingerprint" not in login_on_terminal(laptop, "", *login_line(server))
 
 
@@ -261,11 +256,37 @@ def test_the_line_repairs_a_profile(server: Node, laptop: Laptop) -> None:
 
 
 @LONG
-def test_endpoint_url_warns_about_default_and_saves_the_right_region(server: Node, laptop: Laptop) -> None:
-    options = ("--endpoint-url", server.endpoint, "--ca-bundle", server.ca_file, "--region", "ap-south-1")
-    assert "points [default] at the cluster" in laptop.run("login", *options, "--remote").stderr
-    assert f"region is {server.region}, not ap-south-1 (--region)" in laptop.login("dev", *options)
-    assert laptop.profile("default")["region"] == server.region and caller(laptop).endswith("/dev")
+@pytest.mark.parametrize("selection", [{}, {"AWS_PROFILE": "real"}])
+def test_login_leaves_the_profiles_for_aws_alone(server: Node, laptop: Laptop, selection: dict) -> None:
+    laptop.config.parent.mkdir()
+    laptop.config.write_text(AWS_CONFIG)
+    cluster = {"AWS_ENDPOINT_URL": server.endpoint, "AWS_CA_BUNDLE": server.ca_file, "AWS_REGION": "ap-south-1"}
+    assert "export CONCLAVE_PROFILE=conclave" in laptop.login("dev", **cluster, **selection)
+    assert laptop.config.read_text().startswith(AWS_CONFIG + "\n[profile conclave]")
+    assert laptop.profile()["region"] == server.region and caller(laptop, **selection).endswith("/dev")
+    assert "Ended" in output(laptop.run("logout", **cluster, **selection))
+
+
+@LONG
+def test_default_is_written_only_if_it_is_named(server: Node, laptop: Laptop) -> None:
+    options = ("--endpoint-url", server.endpoint, "--ca-bundle", server.ca_file, "--region", server.region)
+    laptop.login("dev", *options, "--profile", "default")
+    assert laptop.profile("default")["endpoint_url"] == server.endpoint and caller(laptop).endswith("/dev")
+    assert "--profile" in refusal(laptop.run("login")) and "--profile" in refusal(laptop.run("logout"))
+    config = laptop.config.read_text()
+    laptop.login("dev", *options)
+    assert laptop.config.read_text().startswith(config) and laptop.profile()["endpoint_url"] == server.endpoint
+
+
+@LONG
+def test_a_wrong_region_is_refused_in_the_option_and_corrected_in_the_profile(server: Node, laptop: Laptop) -> None:
+    with laptop.start("login", *login_line(server), "--region", "ap-south-1") as process:
+        status, text = finish(process, laptop.browser.approve(sign_in_url(process), "dev"))
+    assert status == 1 and f"give --region {server.region}" in text and not laptop.config.exists()
+    laptop.add_profile()
+    laptop.config.write_text(laptop.config.read_text().replace(server.region, "ap-south-1"))
+    assert "Warning" not in laptop.login("dev")
+    assert caller(laptop).endswith("/dev")
 
 
 @LONG
@@ -308,17 +329,20 @@ def test_a_certificate_of_another_ca(server: Node, laptop: Laptop, monkeypatch: 
     certificate, key = authority.issue()
     laptop.browser._tls.load_verify_locations(authority.file)
     system = {"SSL_CERT_FILE": str(authority.file)}
-    laptop.login("dev", *login_line(server), "--profile", "pinned")
+    former_line = login_line(server)
+    laptop.login("dev", *former_line, "--profile", "pinned")
     server.stop()
     monkeypatch.setattr(Node, "ca_file", str(authority.file))
     server.start(same_port=True, options=["--tls-certificate-file", str(certificate), "--tls-key-file", str(key)])
     try:
-        for line in (login_line(server), [server.endpoint]):
-            assert "--ca-bundle" in refusal(laptop.run("login", *line))
-            assert "--ca-bundle" in refusal(laptop.run("login", *line, "--profile", "pinned", **system))
-            laptop.login("dev", *line, **system)
-            assert "ca_bundle" not in laptop.profile() and caller(laptop, **system).endswith("/dev")
-        laptop.login("dev", *login_line(server), "--ca-bundle", authority.file)
+        assert "leave out --ca-fingerprint" in refusal(laptop.run("login", *former_line, **system))
+        line = login_line(server)
+        assert line == [server.endpoint]
+        assert "--ca-bundle" in refusal(laptop.run("login", *line))
+        assert "--ca-bundle" in refusal(laptop.run("login", *line, "--profile", "pinned", **system))
+        laptop.login("dev", *line, **system)
+        assert "ca_bundle" not in laptop.profile() and caller(laptop, **system).endswith("/dev")
+        laptop.login("dev", *login_line(server, "--ca-path", str(authority.file)))
         assert caller(laptop).endswith("/dev")
     finally:
         server.stop()

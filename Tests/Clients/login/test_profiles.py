@@ -118,16 +118,6 @@ def test_value_goes_only_to_the_endpoint_of_secrets_manager(
 
 
 @LONG
-def test_general_endpoint_of_another_server_is_named_before_it_is_called(
-    home: Home, cluster: TracingCluster, other: TracingCluster
-) -> None:
-    variables = {"AWS_ENDPOINT_URL": other.url, "AWS_ENDPOINT_URL_SECRETS_MANAGER": cluster.url}
-    done = home.run(*GET, "--role-arn", f"{ROLES}r", **variables)
-    assert f"calls of sts go to {other.url} (AWS_ENDPOINT_URL)" in done.stderr
-    assert "calls of" not in home.run(*GET, **variables).stderr
-
-
-@LONG
 def test_endpoint_in_the_agents_file_covers_every_service(
     home: Home, cluster: TracingCluster, other: TracingCluster
 ) -> None:
@@ -163,6 +153,17 @@ def test_profile_flag_wins_and_profile_variable_warns(home: Home, other: Tracing
         "unset them, or give --profile p.\n"
     )
     assert home.output(*GET, AWS_PROFILE="p", AWS_REGION="eu-test-1") == "KEYp"
+
+
+def test_variables_may_override_a_profile_for_aws(home: Home, cluster: TracingCluster) -> None:
+    home.write("config", "[profile p]\nregion = ap-south-1\n")
+    variables = {**cluster.environment, **VARIABLE_KEY, "AWS_ENDPOINT_URL_SSM": "http://127.0.0.1:1"}
+    assert home.output(*GET, **variables, AWS_PROFILE="p", AWS_DEFAULT_PROFILE="default") == "VARIABLE"
+
+
+def test_settings_that_would_be_ignored_are_refused(home: Home) -> None:
+    assert "unset one of them" in home.refusal(*GET, AWS_PROFILE="p", AWS_DEFAULT_PROFILE="default")
+    assert "no effect without a role" in home.refusal(*GET, "--role-session-name", "named")
 
 
 def test_unknown_profile_is_named(home: Home, cluster: TracingCluster) -> None:
@@ -248,7 +249,7 @@ def test_every_kind_of_command_assumes_the_role_at_a_real_node(home: Home, node:
     source = home.folder / "secrets.json"
     source.write_text(json.dumps({name: "v4lue"}))
     for command in (
-        ("import", "json", str(source)),
+        ("import", "json", str(source), "--prefix", ""),
         ("access", "grant", "--user", name, "--read", name),
         ("cluster", "status"),
         ("secret", "get", name),

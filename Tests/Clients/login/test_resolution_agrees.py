@@ -9,6 +9,7 @@ botocore sends nothing: a hook answers its requests in this process. The intende
 5. Credentials in variables work beside an unknown profile, with a warning.
 6. The settings in UNSUPPORTED are refused by name.
 7. A profile that botocore cannot parse gets a warning with the line, or an error if its identity is in doubt.
+8. AWS_PROFILE and AWS_DEFAULT_PROFILE must not select different profiles.
 """
 
 from __future__ import annotations
@@ -246,6 +247,10 @@ def check(seed: int, home: Path, servers: list[TracingCluster]) -> str:
     context = f"seed {seed}: {setup}\n{done.stderr}"
     called = {server.url for server in servers if server.requests}
     assert "s3cr3t" not in done.stdout + done.stderr, context
+    if "unset one of them" in done.stderr:  # Difference 8.
+        assert setup.variables["AWS_PROFILE"] != setup.variables["AWS_DEFAULT_PROFILE"] and not setup.flag, context
+        assert done.returncode == 1 and not called, context
+        return "ambiguous"
     if "unknown" not in (setup.flag, *setup.variables.values()):  # Difference 7.
         assert bool(re.search(r"line \d+ of", done.stderr)) == is_malformed, context
     if is_malformed:

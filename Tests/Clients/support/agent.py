@@ -47,6 +47,9 @@ class FakeCluster:
         self.requests: list[dict] = []
         self.refusal: int | None = None
         self.refusal_code = "AccessDenied"
+        # The response by which a client recognizes a cluster.
+        self.ca_response = (200, json.dumps({"certificates": self.authority.file.read_text()}))
+        self.ca_request_count = 0
         self.responsive = threading.Event()
         self.responsive.set()
         fake = self
@@ -56,7 +59,14 @@ class FakeCluster:
 
             def do_POST(self) -> None:
                 body = self.rfile.read(int(self.headers["content-length"])).decode()
-                status, answer = fake.answer(self.headers, body)
+                self.reply(*fake.answer(self.headers, body))
+
+            def do_GET(self) -> None:
+                is_ca_request = self.path == "/v1/sign-in/ca"
+                fake.ca_request_count += is_ca_request
+                self.reply(*(fake.ca_response if is_ca_request else (404, "")))
+
+            def reply(self, status: int, answer: str) -> None:
                 fake.responsive.wait()
                 self.send_response(status)
                 self.send_header("content-length", str(len(answer)))

@@ -51,9 +51,11 @@ extension SignInCommands {
                 services = \(name)
                 """
             let credentialProcess = helper == .aws ? "aws configure export-credentials" : "conclave agent credentials"
-            let caOption =
-                answer.caFingerprint.map { " --ca-fingerprint \($0)" }
-                ?? caPath.map { " --ca-bundle \($0.shellQuoted)" }
+            var caOption = caPath.map { " --ca-bundle \($0.shellQuoted)" }
+            // `login` refuses a fingerprint that does not verify the server.
+            if let fingerprint = answer.caFingerprint, await !endpoint.hasCertificateOfOtherCA(than: fingerprint) {
+                caOption = " --ca-fingerprint \(fingerprint)"
+            }
             let loginCommand =
                 "conclave login \(endpoint.url.contains("[") ? endpoint.url.shellQuoted : endpoint.url)\(caOption ?? "")"
                 + (name == ClientSettingsSource.fallbackProfileName ? "" : " --profile \(name)")
@@ -80,7 +82,7 @@ extension SignInCommands {
                 "profile": name, "region": answer.region, "endpoint_url": endpoint.url, "config": text,
                 "login_command": loginCommand,
             ]
-            FileHandles.print(options.format == .json ? JSONText.line(jsonOutput) : text)
+            try CommandReport(jsonOutput, verbatim: ColouredText(text)).print(as: options.format)
         }
     }
 }

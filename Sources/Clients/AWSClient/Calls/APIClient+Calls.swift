@@ -12,6 +12,12 @@ extension APIClient {
     /// How late the response to a long poll may be, unless ``responseTimeout`` is set. Outlasts an election.
     private static let longPollGracePeriod = TimeAmount.seconds(3)
 
+    /// Whether an operation changes nothing and carries no value. An operation that is not listed counts as a write.
+    static func isRead(_ operation: String) -> Bool {
+        ["Get", "BatchGet", "List", "Describe", "Search"].contains { operation.hasPrefix($0) }
+            || ["ExplainAccess", "LookupEvents", "PlanAccessGrants", "WatchSecrets"].contains(operation)
+    }
+
     /// Whether an operation is always safe to repeat. Callers give CreateSecret and PutSecretValue a
     /// `ClientRequestToken`.
     private static func isAlwaysIdempotent(_ operation: String) -> Bool {
@@ -35,7 +41,7 @@ extension APIClient {
         func send(by client: APIClient, headers: [(name: String, value: String)] = []) async throws(ClientFailure)
             -> SecretsAnswer
         {
-            let response = try await client.send(to: name, isIdempotent: isIdempotent) {
+            let response = try await client.send(to: name, isIdempotent: isIdempotent, isRead: Self.isRead(operation)) {
                 connection, credentials async throws(ClientFailure) in
                 try await connection.post(
                     target: "\(service).\(operation)", service: name, headers: headers,
@@ -78,7 +84,7 @@ extension APIClient {
     ) async throws(ClientFailure) -> SecretsAnswer {
         var waitSeconds = waitSeconds
         let gracePeriod = responseTimeout ?? Self.longPollGracePeriod
-        let response = try await send(to: "conclave", isIdempotent: true) {
+        let response = try await send(to: "conclave", isIdempotent: true, isRead: true) {
             connection, credentials async throws(ClientFailure) in
             defer { waitSeconds = 0 }
             var connection = connection
@@ -105,7 +111,7 @@ extension APIClient {
         -> SecretBytes
     {
         func send(_ headers: [(name: String, value: String)]) async throws(ClientFailure) -> ClientResponse {
-            try await self.send(to: "conclave", isIdempotent: true) {
+            try await self.send(to: "conclave", isIdempotent: true, isRead: true) {
                 connection, credentials async throws(ClientFailure) in
                 try await connection.post(
                     target: "Conclave.\(operation)", service: "conclave", headers: headers,
@@ -133,7 +139,7 @@ extension APIClient {
         -> SecretsAnswer
     {
         SecretsAnswer(
-            try await send(to: "lambda", isIdempotent: method == .GET) {
+            try await send(to: "lambda", isIdempotent: method == .GET, isRead: method == .GET) {
                 connection, credentials async throws(ClientFailure) in
                 try await connection.send(
                     method, path: "/2015-03-31/functions" + path, query: query, body: ByteBuffer(string: body),
@@ -142,8 +148,12 @@ extension APIClient {
     }
 
     /// Returns the ARN of the identity that signs the calls. Requires no permissions.
-    package func callerARN<Form: LosslessStringConvertible>(as _: Form.Type) async throws -> Form {
-        let answer = try await query(Self.callerIdentityForm, of: "sts", isIdempotent: true)
+    ///
+    /// - Parameter requiringCluster: Whether to refuse a server that is not Conclave, as a write does.
+    package func callerARN<Form: LosslessStringConvertible>(as _: Form.Type, requiringCluster: Bool = false)
+        async throws -> Form
+    {
+        let answer = try await query(Self.callerIdentityForm, of: "sts", isIdempotent: true, isRead: !requiringCluster)
         guard let arn = answer.text("Arn").flatMap(Form.init) else {
             throw ClientFailure("the answer of \(currentEndpoint(for: "sts").url) names no caller; check the endpoint")
         }
@@ -158,14 +168,15 @@ extension APIClient {
     ) async throws -> XMLAnswer {
         try await query(
             form.map { (name: $0.key, value: $0.value) } + [("Action", action), ("Version", "2010-05-08")], of: "iam",
-            isIdempotent: isIdempotent || Self.isAlwaysIdempotent(action), ignoring: ignoredCode)
+            isIdempotent: isIdempotent || Self.isAlwaysIdempotent(action), isRead: Self.isRead(action),
+            ignoring: ignoredCode)
     }
 
     private func query(
-        _ form: [(name: String, value: String)], of service: String, isIdempotent: Bool,
+        _ form: [(name: String, value: String)], of service: String, isIdempotent: Bool, isRead: Bool,
         ignoring ignoredCode: String = ""
     ) async throws -> XMLAnswer {
-        let response = try await send(to: service, isIdempotent: isIdempotent) {
+        let response = try await send(to: service, isIdempotent: isIdempotent, isRead: isRead) {
             connection, credentials async throws(ClientFailure) in
             try await connection.query(form, of: service, as: credentials, region: settings.region)
         }

@@ -13,7 +13,7 @@ package struct CredentialsFetcher: Sendable {
     /// The advice to show if the server's certificate is not trusted.
     package var unknownCAAdvice = ClientTLS.clusterAdvice
     /// Orders the STS endpoints. A client passes its own, so that a renewal does not wait for a node known to hang.
-    var failover = Failover(tls: ClientTLS())
+    var failover: Failover
     /// Gets the ID of each key that assumes a role.
     var onSourceKey: (@Sendable (String) -> Void)?
     private let responseTimeout: TimeAmount
@@ -21,6 +21,7 @@ package struct CredentialsFetcher: Sendable {
     package init(settings: ClientSettings, responseTimeout: TimeAmount = .seconds(20)) {
         self.settings = settings
         self.responseTimeout = responseTimeout
+        failover = Failover(tls: settings.tls())
     }
 
     /// - Throws: ``ClientFailure``. If it is retryable, the same call may succeed later.
@@ -86,6 +87,10 @@ package struct CredentialsFetcher: Sendable {
     {
         let endpoints = try settings.endpointsToCall(for: "sts")
         return try await failover.tryEach(of: endpoints) { endpoint async throws(ClientFailure) in
+            // An unsigned request carries a web identity token, which any server could use at the cluster.
+            if sourceCredentials == nil {
+                try await settings.clusterCheck.require(endpoint, through: failover, timeout: responseTimeout)
+            }
             let tls = settings.tls(unknownCAAdvice: unknownCAAdvice)
             var connection = try await failover.connect(to: endpoint, tls: tls)
             connection.responseTimeout = responseTimeout

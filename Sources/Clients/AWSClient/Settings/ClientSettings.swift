@@ -4,7 +4,6 @@ package import Crypto
 internal import Encodings
 internal import Glibc
 package import HTTPClient
-internal import Synchronization
 
 /// The cluster that a client calls, and the identity that it uses. Shared by the agent, the runner and the commands
 /// that call the API.
@@ -14,8 +13,8 @@ package struct ClientSettings: Sendable {
     private var endpointsByService: [AWSService: [APIEndpoint]] = [:]
     /// Why a service has no endpoint. That matters only to a command that calls it.
     private var failuresByService: [AWSService: CommandFailure] = [:]
-    private var warningsByService: [AWSService: String] = [:]
-    private static let printedWarnings = Mutex<Set<String>>([])
+    /// Knows the endpoints that came from AWS's settings. Copies of the settings share its results.
+    private(set) var clusterCheck = ClusterCheck()
     /// `ca-bundle`: PEM file of the CAs to trust. Defaults to the system's and ``tokenCAs``. To connect, use
     /// ``tls(unknownCAAdvice:)``.
     package var caFile: String?
@@ -40,16 +39,20 @@ package struct ClientSettings: Sendable {
         let token = try source.appToken?.get()
         isIndependentOfAWS = source.isIndependentOfAWS
         endpoint = try source.mainEndpoints().nodes[0]
+        var awsEndpoints: [ServiceEndpoints] = []
         for service in AWSService.allCases {
             do throws(CommandFailure) {
-                endpointsByService[service] = try source.endpoints(for: service).nodes
-                warningsByService[service] = try source.otherServerWarning(for: service)
+                let endpoints = try source.endpoints(for: service)
+                endpointsByService[service] = endpoints.nodes
+                if endpoints.isFromAWSSettings { awsEndpoints.append(endpoints) }
             } catch { failuresByService[service] = error }
         }
+        clusterCheck = ClusterCheck(awsEndpoints)
         region = try source.require("region", "region", Self.parseRegion)
         caFile = try source.caFile()
         if caFile == nil { tokenCAs = token?.cas ?? [] }
         identity = try ClientIdentity(source)
+        try source.checkProfileVariablesAgree()
         roleARN = try source.roleSetting(for: identity)?.parse(Self.parseRoleARN)
         sessionName =
             try source.sessionNameSetting(for: identity)?.parse(Self.parseSessionName) ?? Self.defaultSessionName
@@ -59,9 +62,13 @@ package struct ClientSettings: Sendable {
                 "role for the token in '\(file)'",
                 advice: "give --role-arn, or AWS_ROLE_ARN, or role-arn in the configuration file")
         }
+        if source.flags["role-session-name"] != nil, roleARN == nil, identity == identity.root {
+            throw CommandFailure("--role-session-name has no effect without a role; give --role-arn, or leave it out")
+        }
     }
 
-    /// Creates settings that call every service at the cluster, whatever endpoints single services have.
+    /// Creates settings that call every service at the cluster, whatever endpoints single services have. Its nodes
+    /// are checked whichever setting has named them, since another program gets them.
     package init(clusterOnly source: ClientSettingsSource) throws(CommandFailure) {
         let cluster = try source.clusterEndpoints()
         if let node = cluster.nodes.first(where: { AWSHost.isAWS($0.address.host) }) {
@@ -69,13 +76,14 @@ package struct ClientSettings: Sendable {
         }
         try self.init(source)
         for service in AWSService.allCases { endpointsByService[service] = cluster.nodes }
-        (failuresByService, warningsByService) = ([:], [:])
+        failuresByService = [:]
+        clusterCheck = ClusterCheck([cluster])
         if source.isRoleOfUnusedTokenFile(for: identity) {
             roleARN = try source.rawSetting("role-arn", in: .file)?.parse(Self.parseRoleARN)
         }
     }
 
-    /// Creates settings for a second server that a command calls with a separate profile.
+    /// Creates settings for a second server that a command calls with a separate profile. It need not be Conclave.
     package init(endpoint: APIEndpoint, region: String, caFile: String?, identity: ClientIdentity) {
         self.endpoint = endpoint
         self.region = region
@@ -116,18 +124,13 @@ package struct ClientSettings: Sendable {
         endpointsByService[AWSService(rawValue: service) ?? .secretsManager] ?? [endpoint]
     }
 
-    /// Like ``endpoints(for:)``, for a call that is about to be sent. Warns once if it may go to the wrong server.
+    /// Like ``endpoints(for:)``, for a call that is about to be sent.
     ///
     /// - Throws: ``ClientFailure`` if the service has no endpoint.
     func endpointsToCall(for service: String) throws(ClientFailure) -> [APIEndpoint] {
         let awsService = AWSService(rawValue: service) ?? .secretsManager
         if let failure = failuresByService[awsService] {
             throw ClientFailure("\(failure); for this call, \(awsService.endpointVariable) is enough")
-        }
-        if let warning = AWSService(rawValue: service).flatMap({ warningsByService[$0] }),
-            Self.printedWarnings.withLock({ $0.insert(warning).inserted })
-        {
-            FileHandles.printToStandardError(warning)
         }
         return endpoints(for: service)
     }

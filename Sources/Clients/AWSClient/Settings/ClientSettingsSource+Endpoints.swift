@@ -18,6 +18,8 @@ package struct ServiceEndpoints: Sendable {
     package let nodes: [APIEndpoint]
     /// The settings that named the nodes.
     package let origin: String
+    /// Whether AWS's tools read that setting too, so that it may be meant for another server.
+    let isFromAWSSettings: Bool
 }
 
 extension ClientSettingsSource {
@@ -148,23 +150,11 @@ extension ClientSettingsSource {
         return own
     }
 
-    /// Returns a warning if a setting for all services sends this service's calls away from the cluster. That setting
-    /// is often meant for another server, such as an S3 store.
-    func otherServerWarning(for service: AWSService) throws(CommandFailure) -> String? {
-        let endpoint = try endpoints(for: service).nodes[0]
-        guard let cluster = try? clusterEndpoints(), !cluster.nodes.contains(endpoint),
-            let origin = try endpointSetting(for: service)?.origin,
-            origin == "AWS_ENDPOINT_URL" || origin == profile?["endpoint_url"]?.origin
-        else { return nil }
-        return
-            "Warning: calls of \(service.rawValue) go to \(endpoint.url) (\(origin)), not to the cluster of Secrets Manager; "
-            + "set \(service.endpointVariable) to choose."
-    }
-
     func configuredEndpoints(for service: AWSService) throws(CommandFailure) -> ServiceEndpoints? {
         guard let setting = try endpointSetting(for: service) else { return nil }
         let nodes = try setting.endpoints()
         guard let first = nodes.first else { return nil }
+        let isFromAWSSettings = try !isOwnEndpointSetting(setting, of: service)
         // AWS's settings hold one address, so separate settings list all nodes. A list without that address belongs to
         // another cluster.
         if nodes.count == 1, flags["endpoint-url"] == nil, !usesAppToken {
@@ -172,10 +162,20 @@ extension ClientSettingsSource {
                 let listedNodes = try list.endpoints()
                 guard listedNodes.contains(first) else { continue }
                 return ServiceEndpoints(
-                    nodes: nodes + listedNodes.filter { $0 != first }, origin: "\(setting.origin), and \(list.origin)")
+                    nodes: nodes + listedNodes.filter { $0 != first }, origin: "\(setting.origin), and \(list.origin)",
+                    isFromAWSSettings: isFromAWSSettings)
             }
         }
-        return ServiceEndpoints(nodes: nodes, origin: setting.origin)
+        return ServiceEndpoints(nodes: nodes, origin: setting.origin, isFromAWSSettings: isFromAWSSettings)
+    }
+
+    /// Whether the endpoint was named for Conclave alone: by the option, the configuration file, the application token,
+    /// the profile of `CONCLAVE_PROFILE`, or the fallback profile.
+    private func isOwnEndpointSetting(_ setting: RawSetting, of service: AWSService) throws(CommandFailure) -> Bool {
+        let explicitOrigins = [Layer.flag, .file].map { rawSetting("endpoint-url", in: $0)?.origin }
+        if isIndependentOfAWS || explicitOrigins.contains(setting.origin) { return true }
+        guard profileName == Self.fallbackProfileName else { return false }
+        return try profileEndpointSetting(for: service)?.origin == setting.origin
     }
 
     /// Follows botocore: the service's variable, the general variable, the `services` section, and the profile.

@@ -57,6 +57,19 @@ extension ClientSettingsSource {
         return try identityWithoutProfileCredentials()
     }
 
+    /// Refuses two variables that select different profiles, since AWS's tools disagree on which one counts. They do not
+    /// matter if neither profile has an endpoint, and variables supply the key.
+    func checkProfileVariablesAgree() throws(CommandFailure) {
+        guard !isProfileFromFlag, let older = variable("AWS_DEFAULT_PROFILE"), let newer = variable("AWS_PROFILE"),
+            older != newer
+        else { return }
+        let hasEndpoint = [older, newer].contains { !endpointSettings(ofProfile: $0).isEmpty }
+        guard hasEndpoint || variable("AWS_ACCESS_KEY_ID") == nil else { return }
+        throw CommandFailure(
+            "AWS_DEFAULT_PROFILE names the profile \(older.asOneLine), and AWS_PROFILE names \(newer.asOneLine); "
+                + "unset one of them, or give --profile")
+    }
+
     /// The role to assume on top of the identity. `AWS_ROLE_ARN` does not apply to a profile that has its own role.
     func roleSetting(for identity: ClientIdentity) -> RawSetting? {
         let explicitRole = rawSetting("role-arn", in: .flag) ?? rawSetting("role-arn", in: .file)

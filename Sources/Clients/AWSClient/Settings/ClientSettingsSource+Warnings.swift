@@ -5,41 +5,29 @@ extension ClientSettingsSource {
     /// Describes settings that are valid, but probably select another identity or cluster than the user expects.
     package var warnings: [String] {
         guard !usesJobToken, !usesAppToken else { return [] }
-        var warnings: [String] = []
-        if !isProfileFromFlag, let older = variable("AWS_DEFAULT_PROFILE"), let newer = variable("AWS_PROFILE"),
-            older != newer
-        {
-            warnings.append(
-                "AWS_DEFAULT_PROFILE selects the profile \(older.asOneLine), although AWS_PROFILE names \(newer.asOneLine); unset one of them"
-            )
-        }
         // Settings that cannot be resolved get an error instead.
         let resolved = try? resolveIdentity()
-        warnings += syntaxWarnings(includingFatal: resolved != nil)
+        var warnings = syntaxWarnings(includingFatal: resolved != nil)
         guard let resolved, (try? mainEndpoints()) != nil else { return warnings }
         if rawSetting("profile") != nil, let profileFailure {
             warnings.append("\(profileFailure); the credentials come from \(resolved.origin)")
         }
-        if !isProfileFromFlag, let selection = rawSetting("profile", in: .variable), let profile {
+        // A profile without an endpoint is for AWS, so variables that override it are the usual way to a cluster.
+        if !isProfileFromFlag, let selection = rawSetting("profile", in: .variable), let profile,
+            !endpointSettings(ofProfile: profile.name).isEmpty
+        {
             let names = variablesThatOverride(profile, resolved)
             if !names.isEmpty {
                 let (verb, pronoun) = names.count == 1 ? ("overrides", "it") : ("override", "them")
-                // A profile without an endpoint is for AWS, so selecting it would not help.
-                let isForAWS = (try? profileEndpointSetting(for: .secretsManager)) == nil
-                let advised = (isForAWS ? profiles.profile(named: Self.fallbackProfileName) : nil) ?? profile
                 warnings.append(
                     "\(names.joined(separator: ", ")) \(verb) \(profile.displayName) of \(selection.origin); "
-                        + "unset \(pronoun), or give --profile \(advised.quotedName)")
+                        + "unset \(pronoun), or give --profile \(profile.quotedName)")
             }
         }
-        if case .role = resolved.identity, !isProfileFromFlag, variable("AWS_ROLE_ARN") != nil,
-            variable("AWS_ROLE_ARN") != profile?["role_arn"]?.text
-        {
-            warnings.append("AWS_ROLE_ARN is ignored, since the profile \(profileName.asOneLine) has its own role")
-        }
+        // No cluster answers plain HTTP, so such an endpoint is meant for other programs.
         for service in AWSService.allCases {
             guard let setting = try? endpointSetting(for: service), setting.origin == service.endpointVariable,
-                (try? setting.endpoints()) == nil
+                (try? setting.endpoints()) == nil, !setting.text.hasPrefix("http://")
             else { continue }
             warnings.append("\(setting.origin) is ignored, since it is not like https://HOST:PORT")
         }

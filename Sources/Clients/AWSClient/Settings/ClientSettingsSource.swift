@@ -79,6 +79,11 @@ package struct ClientSettingsSource {
     package mutating func selectOwnProfile(_ setting: RawSetting) {
         hideAWSVariables()
         fallbackRefusal = nil
+        selectProfile(setting)
+    }
+
+    /// Takes a profile in place of that of `AWS_PROFILE`. AWS's other variables still override it.
+    package mutating func selectProfile(_ setting: RawSetting) {
         ownProfile = setting
         profile = profiles.profile(named: setting.text)
     }
@@ -138,6 +143,11 @@ package struct ClientSettingsSource {
     func profileSetting(_ name: String) -> RawSetting? { Self.profileKeyBySetting[name].flatMap { profile?[$0] } }
 
     package func hasCredentials(profile name: String) -> Bool { profiles.profile(named: name)?.hasCredentials == true }
+
+    package func values(ofProfile name: String) -> [String: String] { profiles.values(ofProfile: name) }
+
+    /// Empty if the connection uses no profile.
+    package var selectedProfileValues: [String: String] { profile.map { values(ofProfile: $0.name) } ?? [:] }
 
     package func accessKeyID(ofProfile name: String) -> String? {
         profiles.profile(named: name)?["aws_access_key_id"]?.text

@@ -65,7 +65,7 @@ package struct IdentityOptions: ParsableArguments {
             variable: EnvironmentVariables.text,
             file: try file.map { path throws(CommandFailure) in try AgentConfigFile(path: path) },
             appToken: ClientSettingsSource.appTokenVariable)
-        if !isQuiet { for warning in source.warnings { FileHandles.printToStandardError("Warning: \(warning).") } }
+        if !isQuiet { for warning in source.warnings { FileHandles.warn(warning + ".") } }
         return source
     }
 }

@@ -84,6 +84,12 @@ struct SharedProfiles {
         return profile
     }
 
+    /// Returns all of a profile's values, also the empty ones, which turn off a default such as the AWS CLI's pager.
+    func values(ofProfile name: String) -> [String: String] {
+        (config.values(in: SharedConfig.section(ofProfile: name)) ?? [:])
+            .merging(credentialsConfig.values(in: name) ?? [:]) { _, winner in winner }
+    }
+
     /// Returns a service's `endpoint_url` from the `services` section that the profile names.
     ///
     /// - Parameter service: The service's key in that section, such as `secrets_manager`.

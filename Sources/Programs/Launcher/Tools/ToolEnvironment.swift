@@ -5,15 +5,16 @@ internal import HTTPClient
 
 /// The variables that point the program of `conclave with` at one node, and the inherited ones that it must not see.
 struct ToolEnvironment {
-    /// The AWS CLI's variables that only affect how it shows its output.
-    private static let keptNames: Set = ["AWS_PAGER", "AWS_DEFAULT_OUTPUT"]
-    /// The variables that locate the files from which AWS's SDKs read settings and keys.
-    private static let fileNames = ["AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE", "BOTO_CONFIG"]
+    /// The variables that locate further files from which AWS's SDKs read settings and keys.
+    private static let fileNames = ["AWS_SHARED_CREDENTIALS_FILE", "BOTO_CONFIG"]
 
     let settings: ClientSettings
     let node: APIEndpoint
     let credentials: AccessCredentials
     let caBundle: String?
+    let configFile: String
+    /// Nil if the program keeps its `PATH`.
+    let searchPath: String?
 
     /// AWS's settings, and Conclave's other credentials, so that a nested `conclave` uses the program's connection too.
     var hiddenNames: Set<String> {
@@ -23,7 +24,7 @@ struct ToolEnvironment {
             if name.hasPrefix("AWS_") || name.hasPrefix("TF_AWS_") && name.hasSuffix("_ENDPOINT") { names.insert(name) }
             return false
         }
-        return names.subtracting(Self.keptNames)
+        return names.filter { !AWSCLISettings.keepsVariable($0) }
     }
 
     func variables() throws(ClientFailure) -> SecretVariables {
@@ -33,6 +34,8 @@ struct ToolEnvironment {
         ]
         texts["AWS_SESSION_TOKEN"] = credentials.sessionToken
         texts["AWS_CA_BUNDLE"] = caBundle
+        texts["AWS_CONFIG_FILE"] = configFile
+        texts["PATH"] = searchPath
         // Go's SDK ignores AWS_ENDPOINT_URL for the STS client with which it gets credentials.
         for service in AWSService.allCases { texts[service.endpointVariable] = node.url }
         for name in Self.fileNames { texts[name] = "/dev/null" }
