@@ -17,6 +17,7 @@ from pathlib import Path
 
 import pytest
 
+from support.credential_commands import CHECKED_ELSEWHERE, PRINT_NO_CREDENTIAL, PRINTERS
 from support.marks import LONG
 from support.operator import conclave
 
@@ -108,6 +109,13 @@ def test_every_command_and_option_follows_the_conventions(program):
     assert len(program) > 146
     found = [f"{path}: {problem}" for path, command in program.items() for problem in problems(path, command)]
     assert not found, "\n".join(found)
+
+
+def test_every_command_says_whether_it_prints_a_credential(program):
+    """test_private_output.py runs those that do."""
+    others = [f"{group} {name}".strip() for group, names in PRINT_NO_CREDENTIAL.items() for name in names.split()]
+    leaves = [path for path, command in program.items() if not command.get("subcommands")]
+    assert sorted([*PRINTERS, *CHECKED_ELSEWHERE, *others]) == sorted(leaves), "see support/credential_commands.py"
 
 
 def test_only_confirmation_asks_for_consent():
