@@ -97,8 +97,8 @@ def test_diff_compares_secrets_and_members(cli, sm, value):
 
 def test_a_secret_named_like_a_folder_is_reported_by_its_full_name(cli, name):
     folder = name + "/"
-    done = cli.attempt("set", folder, typed=b"x")
-    assert done.returncode == 0 and b"looks like a folder" in done.stderr
+    assert "looks like a folder" in cli.refusal("set", folder, typed=b"x")
+    cli("set", folder, "--force", typed=b"x")
     assert diff(cli, folder, folder) == (0, {folder: "equal"})
     assert f"'{folder}' is not a variable's name" in cli.refusal("export", folder)
 
@@ -197,8 +197,27 @@ def test_a_copied_member_keeps_its_place(cli, sm):
     for target, own in [("prod", {"x": "1"}), ("new", {}), ("unset", {})]:
         cli("copy", source, folder + target)
         assert json.loads(current_value(sm, folder + target)) == own | nested
-    done = cli.attempt("copy", source, folder + "flat", "--overwrite")
-    assert b"it replaces a number with a string" in done.stdout and b"is nested differently" in done.stderr
+    error = cli.refusal("copy", source, folder + "flat", "--overwrite", status=2)
+    assert "is a number, and would become a string" in error and "is nested differently" in error
+    cli("copy", source, folder + "flat", "--overwrite", "--force")
+    assert json.loads(current_value(sm, folder + "flat")) == {"smtp.password": "s"}
+
+
+def test_copy_writes_nothing_while_it_has_a_doubt_and_keeps_every_byte(node, cli, sm):
+    values = {"a": "\ufeff new \n", "db": "password\n"}
+    source, target = make_folder(sm, values), make_folder(sm, {"db": {"password": "old"}})
+    error = cli.refusal("copy", source, target, "--overwrite", status=2)
+    assert f"{target}db: the secret is a JSON object" in error and list(stored_values(node, target)) == ["db"]
+    assert "the similar 'password'" in cli.refusal("copy", source + "db", target + "db#pasword", status=2)
+    cli("copy", source, target, "--overwrite", "--force")
+    assert stored_values(node, target) == values
+
+
+@LONG
+def test_merge_applies_to_a_copied_member(cli, sm):
+    folder = make_folder(sm, {"a": {"tls": {"ca": "new"}}, "b": {"tls": {"ca": "old", "key": "k"}}})
+    cli("copy", folder + "a#tls", folder + "b", "--merge", "--overwrite")
+    assert json.loads(current_value(sm, folder + "b")) == {"tls": {"ca": "new", "key": "k"}}
 
 
 @LONG
@@ -276,6 +295,8 @@ def test_copy_and_diff_between_profiles(node, own_node, cli, sm, tmp_path):
     cli("copy", folder, folder, "--to-profile", "other")
     assert stored_values(own_node, folder) == {"a": "1", "b/a": "2"}
     assert diff(cli, folder, folder, "--from-profile", "other", "--to-profile", "same")[0] == 0
+    profiles = ("--from-profile", "other", "--to-profile", "same")
+    assert "select both clusters" in cli.refusal("diff", folder, folder, *profiles, "--region", "eu-west-1", status=64)
     assert "othr" in cli.refusal("copy", folder, "elsewhere/", "--to-profile", "othr", status=2)
     for options in [(), ("--to-profile", "same")]:
         assert "inside its source" in cli.refusal("copy", folder, folder + "b/", *options, status=2)

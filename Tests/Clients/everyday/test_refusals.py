@@ -169,6 +169,18 @@ def test_a_template_gets_one_request_and_part_of_a_folder_gets_a_warning(node, p
         assert done.returncode == 0 and REQUEST.findall(done.stderr) == expected, done.stderr
 
 
+@LONG
+def test_a_secret_that_is_known_to_be_on_request_is_not_left_out(node, provider):
+    scene = OnRequest(node, provider, ShowNames=True)
+    folder = f"{scene.folder}/"
+    scene.approved(scene.api)
+    assert scene.person.run("secret", "diff", folder, folder).returncode == 2
+    [request] = REQUEST.findall(refusal(scene.person.run("secret", "export", folder)))
+    scene.approver.approve(re.search(r"access approve (\w+)", scene.person.run(*shlex.split(request)).stdout)[1])
+    done = scene.person.run("secret", "export", folder)
+    assert done.returncode == 0 and "db=" in done.stdout, done.stderr
+
+
 def test_import_advises_no_request_that_allows_only_reading(node, provider, files):
     scene = OnRequest(node, provider)
     output = scene.person.run("import", "env", "values.env", "--prefix", f"{scene.folder}/").stdout

@@ -14,7 +14,7 @@ from support.keys import user
 from support.manual import Terminal, blocks
 from support.marks import LONG
 from support.node import MARKER, executable, new_name, new_value
-from support.secret_cli import current_value
+from support.secret_cli import current_value, labels
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("everyday", "secretsmanager")
@@ -66,18 +66,25 @@ def test_a_generated_value_is_not_printed(cli, sm, name):
     assert len(current_value(sm, name)) == 100
 
 
-def test_a_line_break_from_echo_is_stored_with_a_warning(cli, sm, name, value, tmp_path):
-    assert b"line break" in cli.attempt("set", name, typed=value.encode() + b"\n").stderr
-    assert current_value(sm, name) == value + "\n"
-    (tmp_path / "value").write_bytes(value.encode() + b"\r\n")
-    warning = cli.attempt("set", name, "--file", tmp_path / "value").stderr.decode()
-    assert (
-        warning == f"The file '{tmp_path}/value' ends with a line break, which is stored too.\n"
-        and current_value(sm, name) == value + "\r\n"
-    )
-    sm.put_secret_value(SecretId=name, SecretString='{"port": 1}')
-    assert cli.attempt("set", name + "#port", typed=b"5433\n").stderr == b""
-    assert current_value(sm, name) == '{"port": 5433}'
+def test_one_line_loses_what_echo_and_editors_add(cli, sm, name, value, tmp_path):
+    assert cli.attempt("set", name, typed=value.encode() + b"\n").stderr == b""
+    assert current_value(sm, name) == value
+    (tmp_path / "value").write_bytes("other\r\n".encode("utf-8-sig"))
+    cli("set", name, "--file", tmp_path / "value", "--force")
+    assert current_value(sm, name) == "other"
+    cli("set", name, "--binary", typed=b" kept\n")
+    assert cli("get", name) == b" kept\n"
+
+
+def test_an_object_stays_one_and_all_doubts_are_named(cli, sm, name):
+    sm.create_secret(Name=name, SecretString='\ufeff{"password": "old"}')
+    for options in (["--generate"], ["--binary"]):
+        assert "all its members would be lost" in cli.refusal("set", name, *options, typed=b"{}")
+    error = cli.refusal("set", name, typed=b"pw \n")
+    assert "ends with a space" in error and "is a JSON object" in error and len(labels(sm, name)) == 1
+    cli("set", name, typed=b'{"other": 1}')
+    cli("set", name, "--force", typed=b"pw \n")
+    assert current_value(sm, name) == "pw "
 
 
 def test_rejected_set_creates_nothing(cli, sm, name, value, tmp_path):
@@ -121,60 +128,23 @@ def test_prompt_rejects_cancellation_multiple_lines_and_arrow_keys(cli, sm, secr
 
 
 @LONG
-@pytest.mark.parametrize("is_piped", [False, True])
-def test_name_equals_value_is_confirmed_on_a_terminal(cli, sm, name, tmp_path, is_piped):
-    argument = f"{name}=sk_live_1"
-    (tmp_path / "value").write_text("x")
-    for answer, status in [(b"\n", 64), (b"y\n", 0)]:
-        assert cli.json("list", name)["secrets"] == []
-        with (
-            open(tmp_path / "value") as file,
-            cli.on_terminal("set", argument, stdin=file if is_piped else None) as session,
-        ):
-            session.answer(b"Use this name? [y/N]", answer)
-            if status == 0 and not is_piped:
-                session.answer(b"(hidden)", b"x\r")
-            assert session.end() == status
-            session.answer(b"never an argument" if status else b"Created", b"")
-            assert b"sk_live" not in session.screen()
-    assert current_value(sm, argument) == "x"
+def test_a_doubtful_name_is_refused_before_the_prompt(cli, name):
+    for argument, cause in [(f"{name}=sk_live_1", b"assignment"), (name + "/", b"slash")]:
+        with cli.on_terminal("set", argument) as session:
+            session.answer(cause, b"")
+            assert session.end() == 1 and b"sk_live" not in session.screen() and b"(hidden)" not in session.screen()
 
 
-def test_name_equals_value_gives_a_warning_in_a_script_and_is_never_echoed(node, cli, sm, name):
+def test_name_equals_value_is_refused_before_any_request_and_is_never_echoed(node, cli, sm, name):
     argument = f"{name}=sk_live_1"
-    done = cli.attempt("set", argument, typed=b"x")
-    assert done.returncode == 0 and b"looks like NAME=VALUE" in done.stderr and current_value(sm, argument) == "x"
-    denial = cli.as_identity(user(node)).refusal("set", argument, "--generate")
+    # A caller without rights would get a denial from any request.
+    nobody = cli.as_identity(user(node))
+    error = nobody.refusal("set", argument, typed=b"x")
+    denial = nobody.refusal("set", argument, "--generate", "--force")
     invalid = cli.refusal("set", f"{argument}#!", "--generate", status=64)
-    assert "AccessDeniedException" in denial and "never an argument" in invalid
-    assert "sk_live" not in (done.stdout + done.stderr).decode() + denial + invalid
-
-
-@LONG
-@pytest.mark.parametrize(
-    "typed, warning",
-    [
-        (b"\xef\xbb\xbfpw", "byte order mark"),
-        (b"pw\r", "carriage return"),
-        (b"pw\n\n", "ends with a line break"),
-        (b"\npw", "begins with a line break"),
-        (b"pw ", "a space"),
-        ("p\u200bw".encode(), "invisible"),
-        ('{"a":"p\u00a0w"}'.encode(), "invisible"),
-        ('{"a":"1"}'.encode("utf-16"), "UTF-16"),
-        ("pw".encode("utf-16-le"), "UTF-16"),
-        ("pä".encode("latin-1"), "not UTF-8"),
-        (b'{"a":"1",}', "comma before the closing bracket"),
-        (b"{a:1}", "looks like JSON"),
-        (b'{"a":"1"}\r\n', None),
-        (b"{SSHA}abc", None),
-        (b"[section]\r\na = \xc3\xa4\r\n", None),
-    ],
-)
-def test_set_stores_the_exact_bytes_and_warns_of_hidden_damage(cli, name, typed, warning):
-    warnings = cli.attempt("set", name, typed=typed).stderr.decode().splitlines()
-    assert [warning in line for line in warnings] == ([True] if warning else [])
-    assert cli("get", name) == typed
+    assert "looks like an assignment" in error and "AccessDeniedException" in denial and "never an argument" in invalid
+    printed = cli("set", argument, "--force", typed=b"x").decode()
+    assert current_value(sm, argument) == "x" and "sk_live" not in error + denial + invalid + printed
 
 
 def test_version_option_is_a_usage_error_that_names_the_right_one(cli):
@@ -281,6 +251,12 @@ def test_deleted_secret_can_be_restored_unless_forced(cli, sm, secret, value):
         session.answer(b"type", name.encode() + b"\n")
         assert session.end() == 0
     assert "ResourceNotFoundException" in cli.refusal("restore", name)
+
+
+@LONG
+def test_delete_accepts_needless_consent_and_a_deleted_secret(cli, secret):
+    for flag in ("--accept-data-loss", "--yes"):
+        assert b"brings it back" in cli("delete", secret["Name"], flag)
 
 
 def test_delete_has_hints_for_a_member_and_a_folder(cli, sm, name, value):

@@ -48,7 +48,8 @@ def test_edit_uses_a_private_file_in_memory(cli, sm, name, tmp_path):
     [
         ('echo {} > "$1"; exit 3', "status 3"),
         (': > "$1"', "empty"),
-        ('echo , >> "$1"', "no longer JSON"),
+        ('echo , >> "$1"', "looks like JSON but is not"),
+        ('echo text > "$1"', "its members would be lost"),
         (r'printf "\377" > "$1"', "not UTF-8"),
     ],
 )
@@ -83,14 +84,27 @@ def test_edit_after_a_conflict_shows_both_values_until_they_are_merged(cli, sm, 
 @LONG
 def test_edit_keeps_the_text_after_a_failed_write(cli, sm, name, tmp_path):
     sm.create_secret(Name=name, SecretString="old")
-    script = f'grep -q mine "$1" || {{ "{executable()}" secret delete {name}; echo "mine " > "$1"; }}'
+    script = f'grep -q mine "$1" || {{ "{executable()}" secret delete {name}; echo mine > "$1"; }}'
     with with_editor(cli, tmp_path, script).on_terminal("edit", name) as session:
         session.answer(b"Your text is kept. Edit it again?", b"")
         sm.restore_secret(SecretId=name)
         session.answer(b"Edit it again?", b"\n")
-        session.answer(b"ends with a space", b"")
         assert session.end() == 0
-    assert current_value(sm, name) == "mine "
+    assert current_value(sm, name) == "mine"
+
+
+@LONG
+def test_a_doubtful_edit_is_kept_until_the_user_decides(cli, sm, name, tmp_path):
+    sm.create_secret(Name=name, SecretString="old")
+    editing = with_editor(cli, tmp_path, 'sed -i "s/$/ /" "$1"')
+    for answer, status, stored in [(b"\n", 1, "old"), (b"y\n", 0, "old ")]:
+        with editing.on_terminal("edit", name) as session:
+            session.answer(b"Edit it again?", b"n\n")
+            session.answer(b"Store it as it is?", answer)
+            assert session.end() == status and current_value(sm, name) == stored
+    sm.put_secret_value(SecretId=name, SecretString="new")
+    editing("edit", name, "--force")
+    assert current_value(sm, name) == "new "
 
 
 def test_only_one_of_several_concurrent_edits_wins(cli, sm, secret, tmp_path):

@@ -54,9 +54,9 @@ def test_a_relative_time_counts_forward_and_is_stored_as_a_date(node, cli, secre
     assert expiry(node, name) % 86_400 == 0 and before < expiry(node, name) <= time.time() + 86_400
 
 
-def test_a_past_date_is_stored_with_a_warning(node, cli, secret, name):
+def test_a_past_date_is_stored_and_reported_as_past(node, cli, secret, name):
     done = cli.attempt("expires", name, "2020-01-15")
-    assert done.stdout == f"{name} expired at 2020-01-15T00:00:00Z.\n".encode() and b"has passed" in done.stderr
+    assert done.stdout == f"{name} expired at 2020-01-15T00:00:00Z.\n".encode() and not done.stderr
     assert expiry(node, name) == datetime(2020, 1, 15, tzinfo=timezone.utc).timestamp()
 
 

@@ -115,14 +115,16 @@ def test_each_program_reads_its_dialect(cli, sm, tmp_path, dialect):
 
 
 @LONG
-def test_a_misleading_extension_gets_a_warning(cli, sm, tmp_path):
+def test_a_misleading_extension_needs_a_format(cli, sm, tmp_path):
     folder = make_folder(sm, {"A": " é\\x"})
-    assert b"--format properties" in cli.attempt("export", folder, "--output", tmp_path / "build.properties").stderr
+    for file, advice in [("build.properties", "--format properties"), ("app.yaml", "conclave render")]:
+        assert advice in cli.refusal("export", folder, "--output", tmp_path / file, status=64)
+    assert not list(tmp_path.iterdir())
+    cli("export", folder, "--output", tmp_path / "build.properties", "--format", "env")
     assert (tmp_path / "build.properties").read_text() == "A=' é\\x'\n"
     cli("export", folder, "--output", tmp_path / "kustomize.properties", "--dialect", "raw")
     cli("export", folder, "--output", tmp_path / "app.properties", "--format", "properties")
     assert (tmp_path / "app.properties").read_text().lower() == "a=\\ \\u00e9\\\\x\n"
-    assert b"has .env syntax" in cli.attempt("export", folder, "--output", tmp_path / "app.yaml").stderr
     assert "needs --format env" in cli.refusal("export", folder, "--format", "json", "--dialect", "raw", status=64)
 
 
@@ -136,14 +138,12 @@ def test_names_are_those_of_run(cli, sm, style):
 
 
 @LONG
-def test_every_variable_that_bash_cannot_set_is_named(cli, sm, tmp_path):
+def test_every_variable_that_bash_cannot_set_is_refused(cli, sm, tmp_path):
     script = """for n in $(compgen -v); do [ "$(eval "$n=x"; echo "${!n}")" = x ] || echo $n; done"""
     names = set(output([shutil.which("bash"), "--norc", "-c", script], tmp_path).split())
-    _, kept = exportable(cli, sm, dict.fromkeys(names, "x"))
-    secret = make_folder(sm, {"app": kept}) + "app"
-    warned = re.findall(r"bash cannot set (\w+)", cli.attempt("export", secret).stderr.decode())
-    assert "UID" in warned and warned == list(kept)
-    assert b"bash" not in cli.attempt("export", secret, "--dialect", "compose").stderr
+    secret = make_folder(sm, {"app": dict.fromkeys(names, "x")}) + "app"
+    assert "UID" in names and set(re.findall(r"^  '(\w+)' ", cli.refusal("export", secret), flags=re.M)) == names
+    assert b"UID=" in cli("export", secret, "--dialect", "compose")
 
 
 def test_env_refuses_binary_values_and_names_that_are_no_variables(cli, sm):
@@ -158,11 +158,10 @@ def test_env_refuses_variables_whose_values_bash_evaluates(cli, sm):
 
 
 @LONG
-def test_export_warns_about_what_changes_or_needs_a_flag_of_the_import(node, cli, sm, tmp_path):
+def test_export_warns_only_of_a_variable_that_steers_programs(node, cli, sm, tmp_path):
     folder = make_folder(sm, {"app": {"PORT": 1, "LD_PRELOAD": "x", "A": "ENC(x)", "B": "op://a/b"}})
     done = cli.attempt("export", folder + "app")
-    for warning in (b"PORT is not a string", b"LD_PRELOAD can steer", b"needs --allow-encrypted and --force"):
-        assert warning in done.stderr
+    assert done.stderr == b"Warning: LD_PRELOAD can steer a program that loads this file.\n"
     imported, stored = import_file(node, "env", tmp_path / ".env", done.stdout, "--allow-encrypted", "--force")
     assert imported.returncode == 0 and stored == {"PORT": "1", "LD_PRELOAD": "x", "A": "ENC(x)", "B": "op://a/b"}
 

@@ -30,7 +30,7 @@ PRETTY = '\ufeff{\r\n  "a" : 1.50e1,\r\n  "s" : "\\u00e9\\",}\\\\",\r\n  "o" : {
 )
 def test_only_the_member_changes(cli, sm, name, path, typed, old, new):
     sm.create_secret(Name=name, SecretString=PRETTY)
-    assert cli.json("set", f"{name}#{path}", typed=typed.encode())["changed"]
+    assert cli.json("set", f"{name}#{path}", "--force", typed=typed.encode())["changed"]
     assert current_value(sm, name) == PRETTY.replace(old, new)
     assert cli("get", f"{name}#{path}").decode() == typed.strip()
 
@@ -49,23 +49,30 @@ def test_a_member_creates_its_secret_and_refuses_other_values(cli, sm, name):
     assert "binary" in cli.refusal("set", f"{name}#a", typed=b"x")
 
 
-@LONG
 @pytest.mark.parametrize(
-    "path, typed, verb, warning",
+    "path, typed, cause",
     [
-        ("PASSWORD", b"x", b"Added", b"both map to PASSWORD"),
-        ("pasword", b"x", b"Added", b"the similar 'password' keeps its value"),
-        ("ssl", b"False", b"Updated", b"was a boolean, and is now a string"),
-        ("password", b"", b"Updated", b"had a value, and is now empty"),
+        ("pasword", b"x", "the similar 'password' keeps its value"),
+        ("password", b"", "the value is empty"),
+        pytest.param("PASSWORD", b"x", "both map to PASSWORD", marks=LONG),
+        pytest.param("ssl", b"False", "is a boolean, and would become a string", marks=LONG),
+        pytest.param("password", b"pw \n", "ends with a space", marks=LONG),
     ],
 )
-def test_a_doubtful_change_is_named_with_the_command_that_undoes_it(cli, sm, name, value, path, typed, verb, warning):
-    old = json.dumps({"password": value, "ssl": True})
-    sm.create_secret(Name=name, SecretString=old)
-    done = cli.attempt("set", f"{name}#{path}", typed=typed)
-    assert done.returncode == 0 and done.stdout.startswith(verb) and warning in done.stderr
-    cli(*done.stderr.decode().splitlines()[0].partition("To undo that: conclave secret ")[2].split())
-    assert current_value(sm, name) == old
+def test_a_doubtful_change_is_refused_unless_forced(cli, sm, name, value, path, typed, cause):
+    sm.create_secret(Name=name, SecretString=json.dumps({"password": value, "ssl": True}))
+    assert cause in cli.refusal("set", f"{name}#{path}", typed=typed) and labels(sm, name) == [["AWSCURRENT"]]
+    cli("set", f"{name}#{path}", "--force", typed=typed)
+    assert json.loads(current_value(sm, name))[path] == typed.decode().removesuffix("\n")
+
+
+@LONG
+def test_a_first_member_is_checked_too_and_binary_keeps_its_bytes(cli, sm, name):
+    assert "is empty" in cli.refusal("set", f"{name}#a") and cli.json("list", name)["secrets"] == []
+    sm.create_secret(Name=name)
+    assert "is empty" in cli.refusal("set", f"{name}#a", typed=b"\n") and labels(sm, name) == []
+    cli("set", f"{name}#a", "--binary", typed=b"key\n")
+    assert json.loads(current_value(sm, name)) == {"a": "key\n"}
 
 
 @pytest.mark.parametrize("key, members", [("Name", "a"), pytest.param("ARN", "abcdef", marks=LONG)])

@@ -217,7 +217,7 @@ def test_set_and_edit_warn_during_a_rotation_and_rotate_reports_that_it_was_aban
         for done in (
             cli.attempt("set", f"{name}#a", typed=b"2"),
             cli.with_variables(EDITOR="sed -i s/2/3/").attempt("edit", name),
-            cli.attempt("set", name, "--generate"),
+            cli.attempt("set", name, "--generate", "--force"),
         ):
             assert done.returncode == 0 and b"a rotation was under way" in done.stderr
         status, output = finish(process)

@@ -174,7 +174,7 @@ def test_a_write_without_a_token_avoids_a_node_that_has_no_leader(pair: tuple) -
 def test_a_write_with_a_token_is_repeated_with_the_same_token(pair: tuple) -> None:
     first, second = pair
     first.respond = lambda operation: None if operation == "PutSecretValue" else 200
-    assert run_on(pair, "secret", "set", "db", "--generate").returncode == 0
+    assert run_on(pair, "secret", "set", "db", "--generate", "--force").returncode == 0
     tokens = [json.loads(node.bodies["PutSecretValue"][0])["ClientRequestToken"] for node in (first, second)]
     assert tokens[0] == tokens[1]
 
@@ -186,14 +186,14 @@ def test_a_read_gets_three_attempts_and_a_write_of_unknown_outcome_says_so(pair:
     assert len(node.bodies["GetSecretValue"]) == 3
     statuses = iter([500, 503, 503])
     node.respond = lambda operation: next(statuses) if operation == "PutSecretValue" else 200
-    assert "500" in refusal(run_on((node,), "secret", "set", "db", "--generate"))
+    assert "500" in refusal(run_on((node,), "secret", "set", "db", "--generate", "--force"))
     assert len(set(node.bodies["PutSecretValue"])) == 1 and next(statuses, None) is None
 
 
 def test_a_write_of_unknown_outcome_says_so_after_another_node_has_refused_it(pair: tuple) -> None:
     for node, status in zip(pair, (500, 503)):
         node.respond = lambda operation, status=status: status if operation == "PutSecretValue" else 200
-    assert "500" in refusal(run_on(pair, "secret", "set", "db", "--generate"))
+    assert "500" in refusal(run_on(pair, "secret", "set", "db", "--generate", "--force"))
 
 
 def test_a_cluster_that_is_not_there_is_reported_within_seconds(client: Client) -> None:

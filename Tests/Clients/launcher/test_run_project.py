@@ -110,24 +110,24 @@ def test_an_environment_can_merge_another(node, sm, file, name):
 @pytest.mark.parametrize(
     "environment, argument, advice",
     [
-        ("folders: [common/, dev/shop/*, 'ssm:/dev/']", "KEY", "conclave secret set dev/shop/KEY\n"),
-        ("folders: dev/shop/, secrets: db", "KEY#a", "conclave secret set 'dev/shop/KEY#a'\n"),
-        ("secrets: dev/shop", "KEY", "conclave secret set 'dev/shop#KEY'\n"),
+        ("folders: [common/, dev/shop/*, 'ssm:/dev/']", "KEY", "write dev/shop/KEY.\n"),
+        ("folders: dev/shop/, secrets: db", "KEY#a", "write 'dev/shop/KEY#a'.\n"),
+        ("secrets: dev/shop", "KEY", "write 'dev/shop#KEY'.\n"),
         ("folders: dev/shop/, env: {KEY: '{{secret:dba/db#password}}'}", "KEY", "sets KEY from dba/db"),
-        ("folders: dev/shop/, env: {KEY: ''}", "KEY", "conclave secret set dev/shop/KEY\n"),
+        ("folders: dev/shop/, env: {KEY: ''}", "KEY", "write dev/shop/KEY.\n"),
         ("folders: dev/shop/", "other/KEY", ""),
         ("secrets: KEY", "KEY#a", ""),
         ("env: {A: '{{secret:KEY}}'}", "KEY", ""),
         ("misspelled: dev/shop/", "KEY", ""),
     ],
 )
-def test_set_without_a_folder_names_the_projects_secret(node, file, environment, argument, advice):
+def test_set_without_a_folder_is_refused_with_the_projects_name(node, file, environment, argument, advice):
     key = f"K{os.urandom(8).hex()}"
     file.write_text(
         f"default: dev\nenvironments:\n  prod: {{folders: prod/}}\n  dev: {{{environment}}}".replace("KEY", key)
     )
     done = conclave("secret", "set", argument.replace("KEY", key), "--generate", **node.client_environment())
-    assert done.returncode == 0 and bool(done.stderr) == bool(advice)
+    assert done.returncode == bool(done.stderr) == bool(advice)
     assert advice.replace("KEY", key) in done.stderr and "prod/" not in done.stderr
 
 

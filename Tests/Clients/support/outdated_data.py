@@ -54,5 +54,9 @@ def copy_secret(source: Node, target: Node, *arguments: str) -> None:
         f"[profile old]\nendpoint_url={source.endpoint}\nca_bundle={source.ca_file}\nregion={source.region}\n"
         f"aws_access_key_id={source.access_key_id}\naws_secret_access_key={source.secret_access_key}\n"
     )
-    done = client_command(target, "secret", "copy", *arguments, "--from-profile", "old", AWS_CONFIG_FILE=str(config))
+    words = ("secret", "copy", *arguments, "--from-profile", "old")
+    if "--overwrite" not in arguments:
+        with pytest.raises(AssertionError, match="nothing was stored.*\n.*another cluster has replaced this one"):
+            client_command(target, *words, AWS_CONFIG_FILE=str(config))
+    done = client_command(target, *words, "--force", AWS_CONFIG_FILE=str(config))
     assert done.stderr.count("Warning: another cluster") == 1

@@ -156,7 +156,7 @@ class RotatedLogin:
         elif way == "member":
             typed = value if isinstance(value, str) else json.dumps(value)
             key = self.variables[member] if self.shape == "members" else member
-            self.cli("set", f"{name}#{key}", typed=typed.encode())
+            self.cli("set", f"{name}#{key}", "--force", typed=typed.encode())
         elif way == "editor":
             self.cli.with_variables(EDITOR="sh -c 'printenv EDITED >\"$0\"'", EDITED=text)("edit", name)
         elif way == "rollback":
