@@ -175,7 +175,8 @@ def test_a_secret_that_is_known_to_be_on_request_is_not_left_out(node, provider)
     folder = f"{scene.folder}/"
     scene.approved(scene.api)
     assert scene.person.run("secret", "diff", folder, folder).returncode == 2
-    [request] = REQUEST.findall(refusal(scene.person.run("secret", "export", folder)))
+    assert scene.person.run("secret", "export", folder).returncode == 1
+    [request] = REQUEST.findall(scene.person.run("secret", "export", folder).stderr)
     scene.approver.approve(re.search(r"access approve (\w+)", scene.person.run(*shlex.split(request)).stdout)[1])
     done = scene.person.run("secret", "export", folder)
     assert done.returncode == 0 and "db=" in done.stdout, done.stderr
