@@ -17,15 +17,6 @@ package struct ClientOptions: ParsableArguments {
     package func client(retryPolicy: RetryPolicy = .interactive) throws(CommandFailure) -> APIClient {
         try APIClient(try identity.settingsSource(), retryPolicy: retryPolicy)
     }
-
-    package func printResult(_ value: some Encodable, _ text: @autoclosure () -> String) {
-        printResult(value, verbatim: LineWrapping.wrap(text()))
-    }
-
-    /// Prints a result whose text is never wrapped, since it has a file to copy.
-    package func printResult(_ value: some Encodable, verbatim text: @autoclosure () -> String) {
-        FileHandles.print(format == .json ? JSONText.line(value) : text())
-    }
 }
 
 extension JSONValue {

@@ -63,15 +63,16 @@ package enum RequestCommands {
                 if let seconds { json.member("DurationSeconds", seconds) }
             }
             let request = RequestSummary(answer["Request"] ?? .null)
-            options.printResult(
+            try CommandReport(
                 request,
-                """
-                Requested: \(request.access) for \(request.duration).
-                To review it: conclave access requests \(request.id)
-                \(request.approversText.asOneLine) can approve it until \(request.expiresAt ?? ""):
-                  conclave access approve \(request.id)
+                text: """
+                    Requested: \(request.access) for \(request.duration).
+                    To review it: conclave access requests \(request.id)
+                    \(request.approversText.asOneLine) can approve it until \(request.expiresAt ?? ""):
+                      conclave access approve \(request.id)
 
-                """)
+                    """
+            ).print(as: options.format)
             await client.printMatchingNames(ofRequest: request.id, pattern: request.pattern)
         }
     }
@@ -107,11 +108,12 @@ package enum RequestCommands {
             let rows = requests.map {
                 [$0.id, $0.who, $0.access, $0.duration, $0.stateText, $0.endedAt ?? $0.expiresAt ?? "", $0.reason]
             }
-            options.printResult(
+            try CommandReport(
                 ["requests": requests],
-                requests.isEmpty
+                text: requests.isEmpty
                     ? "There are no \(all ? "" : "open ")requests.\n"
-                    : TextTable.text(["ID", "PERSON", "ACCESS", "FOR", "STATE", "UNTIL", "REASON"], rows))
+                    : TextTable.text(["ID", "PERSON", "ACCESS", "FOR", "STATE", "UNTIL", "REASON"], rows)
+            ).print(as: options.format)
             guard options.format == .text else { return }
             if id != nil, let note = requests.first?.rotationNote {
                 FileHandles.printToStandardError("Note: \(note.asOneLine)")
@@ -168,10 +170,9 @@ struct RequestTarget: ParsableArguments {
         let client = try options.client()
         let answer = try await client.callAccessAPI(operation) { $0.member("RequestId", id) }
         let request = RequestSummary(answer["Request"] ?? .null)
-        options.printResult(request, sentence(request).asOneLine + "\n")
-        for warning in answer.list("Warnings").compactMap(\.text) {
-            FileHandles.printToStandardError("Warning: \(warning)")
-        }
+        let text = sentence(request).asOneLine + "\n"
+        try CommandReport(request, text: text, warnings: answer.list("Warnings").compactMap(\.text))
+            .print(as: options.format)
         if request.rotation == "pending" {
             FileHandles.printToStandardError(
                 "Note: what they read works until it is rotated. See the result: conclave access requests \(request.id)"

@@ -48,7 +48,8 @@ struct SecretHistory: AsyncParsableCommand {
         } while token != nil
         // The cluster lists versions oldest first.
         versions.reverse()
-        options.printResult(
-            ["versions": versions], TextTable.text(["VERSION", "CREATED", "LABELS", "BY"], versions.map(\.cells)))
+        try CommandReport(
+            ["versions": versions], text: TextTable.text(["VERSION", "CREATED", "LABELS", "BY"], versions.map(\.cells))
+        ).print(as: options.format)
     }
 }

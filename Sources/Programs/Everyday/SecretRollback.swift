@@ -42,10 +42,12 @@ struct SecretRollback: AsyncParsableCommand, VersionSelectingCommand {
         outcome.versionId = target
         outcome.changed = target != current
         guard target != current else {
-            return options.printResult(outcome, "\(outcome.name) is at version \(target.asOneLine) already.\n")
+            return try CommandReport(outcome, text: "\(outcome.name) is at version \(target.asOneLine) already.\n")
+                .print(as: options.format)
         }
         _ = try await secret.checkResponse(try await secret.moveCurrentLabel(from: current, to: target))
-        options.printResult(outcome, "Rolled \(outcome.name) back to version \(target.asOneLine).\n")
+        try CommandReport(outcome, text: "Rolled \(outcome.name) back to version \(target.asOneLine).\n").print(
+            as: options.format)
         let metadata = SecretMetadata(description)
         guard metadata.isRotationEnabled else { return }
         let notice = SingleSecretClient.checkNotice(for: await secret.rotatedLogin(of: metadata))

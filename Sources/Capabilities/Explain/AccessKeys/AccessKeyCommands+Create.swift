@@ -58,7 +58,7 @@ extension AccessKeyCommands {
             let keys = try await client.keys(of: name)
             let obsoleteKey = try keyToDelete(among: keys ?? [])
             guard !confirmation.isDryRun else {
-                printPlan(createsUser: keys == nil, patterns, deleting: obsoleteKey, connection)
+                try printPlan(createsUser: keys == nil, patterns, deleting: obsoleteKey, connection)
                 if keys != nil, case let rights = await rights(client), rights != [] {
                     FileHandles.printToStandardError("The user exists already. " + rightsText(rights))
                 }
@@ -197,13 +197,14 @@ extension AccessKeyCommands {
         private func printPlan(
             createsUser: Bool, _ patterns: [(SecretGrant.Access, SecretPattern)], deleting key: UserKey?,
             _ connection: KeyConnection
-        ) {
+        ) throws {
             var steps = createsUser ? ["create \(user)"] : []
             steps += patterns.map { "grant \($0) on \($1.text)" }
             if let key { steps.append("delete the inactive key \(key.accessKeyId)") }
             steps.append("create a key of \(user) for \(connection.endpoints.map(\.url).joined(separator: ", "))")
-            options.printResult(
-                ["plan": steps], "Nothing was changed. The command would:\n" + steps.map { "  \($0)\n" }.joined())
+            try CommandReport(
+                ["plan": steps], text: "Nothing was changed. The command would:\n" + steps.map { "  \($0)\n" }.joined()
+            ).print(as: options.format)
         }
     }
 }

@@ -45,13 +45,15 @@ struct AccessKeyCommands: AsyncParsableCommand {
                 for key in ownKeys { keys.append(try await key.withLastUse(asking: client)) }
             }
             let rows = keys.map { [$0.user.asOneLine, $0.accessKeyId, $0.stateText, $0.ageText, $0.lastUseText] }
-            options.printResult(
+            try CommandReport(
                 ["keys": keys],
-                verbatim: keys.isEmpty
-                    ? "No access keys. To create one, run: conclave access key create \(user?.asShellWord ?? "NAME")"
-                        + ConnectionFlags().suffix + "\n"
-                    : TextTable.text(["USER", "KEY", "STATE", "AGE", "LAST USE"], rows) + "\n"
-                        + LineWrapping.wrap(Self.lastUseNote))
+                verbatim: ColouredText(
+                    keys.isEmpty
+                        ? "No access keys. To create one, run: conclave access key create \(user?.asShellWord ?? "NAME")"
+                            + ConnectionFlags().suffix + "\n"
+                        : TextTable.text(["USER", "KEY", "STATE", "AGE", "LAST USE"], rows) + "\n"
+                            + LineWrapping.wrap(Self.lastUseNote))
+            ).print(as: options.format)
         }
 
         private static func userNames(_ client: APIClient) async throws -> [String] {
@@ -93,15 +95,16 @@ struct AccessKeyCommands: AsyncParsableCommand {
             let user = try await Self.owner(of: id, client)
             try await client.iam(
                 "UpdateAccessKey", ["UserName": user, "AccessKeyId": id, "Status": "Inactive"], isIdempotent: true)
-            options.printResult(
+            try CommandReport(
                 Revocation(user: user, accessKeyId: id),
-                """
-                Revoked the key \(id) of the user \(user.asOneLine), and ended its sessions.
-                If it has leaked, change the secrets that it has read. To see its calls, run:
-                  conclave audit search --principal \(id) --limit 10000\(ConnectionFlags().suffix)
-                If that shows AssumeRole, search for the role too.
+                text: """
+                    Revoked the key \(id) of the user \(user.asOneLine), and ended its sessions.
+                    If it has leaked, change the secrets that it has read. To see its calls, run:
+                      conclave audit search --principal \(id) --limit 10000\(ConnectionFlags().suffix)
+                    If that shows AssumeRole, search for the role too.
 
-                """)
+                    """
+            ).print(as: options.format)
         }
 
         /// Does not quote the text, since a mistaken argument may be a secret.

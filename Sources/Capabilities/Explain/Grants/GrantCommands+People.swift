@@ -38,7 +38,7 @@ extension AccessCommands.Grant {
         let lines =
             ["\(result.changed ? "Granted" : "Already granted"): \(result.grant.sentence)"]
             + (result.replaced.map { ["It replaces: \($0.sentence)"] } ?? [])
-        options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
+        try CommandReport(result, text: lines.map { $0.asOneLine + "\n" }.joined()).print(as: options.format)
         result.replaced?.warnOfConsequences(replacedBy: result.grant)
         for warning in result.warnings { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
         if let pattern { await client.warnIfNothingMatches(pattern) }
@@ -70,7 +70,7 @@ extension AccessCommands.Revoke {
         if !target.person.isEmpty {
             lines.append("The grants of their teams still count. See who has access: conclave access who-can SECRET")
         }
-        options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
+        try CommandReport(result, text: lines.map { $0.asOneLine + "\n" }.joined()).print(as: options.format)
         for removed in answer.list("Removed") { GrantRow(removed).warnOfConsequences() }
         if result.changed { other.printNotes() }
         guard result.changed else {
@@ -142,7 +142,7 @@ extension AccessCommands {
                 grants.isEmpty
                 ? "There are no grants. Make one: conclave access grant --team TEAM --read 'FOLDER/*'\n"
                 : TextTable.text(["WHO", "WHAT", "RIGHT", "UNTIL", "APPROVAL"], rows) + warning
-            options.printResult(result, table + result.otherText)
+            try CommandReport(result, text: table + result.otherText).print(as: options.format)
             var printed: Set<String> = []
             for text in grants.flatMap({ $0.warnings ?? [] }) where printed.insert(text).inserted {
                 FileHandles.printToStandardError("Warning: \(text.asOneLine)")

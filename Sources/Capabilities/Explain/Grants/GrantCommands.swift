@@ -38,10 +38,11 @@ extension AccessCommands {
             let arn = try await grantee.arn()
             let changed = try await grantee.add(grant)
             let permissionText = "\(grant.access == .read ? "read" : "read and write") \(grant.pattern.text)"
-            options.printResult(
+            try CommandReport(
                 Change(principal: arn, policyName: grant.policyName, changed: changed),
-                "The policy \(grant.policyName) \(changed ? "now" : "already") allows \(grantee.displayName) to \(permissionText)\n"
-            )
+                text:
+                    "The policy \(grant.policyName) \(changed ? "now" : "already") allows \(grantee.displayName) to \(permissionText)\n"
+            ).print(as: options.format)
             if grantee.kind == .role, grantee.name.lowercased() == AccessGrant.roleName {
                 FileHandles.printToStandardError("Warning: \(AccessGrant.sharedRoleWarning) Use --team or --person.")
             }
@@ -99,11 +100,12 @@ extension AccessCommands {
                 // Without a row, the caller may not list the grants, and another call would be denied too.
                 let other = row == nil ? nil : await otherAccess()
                 if changed { row?.warnOfConsequences() }
-                options.printResult(
+                try CommandReport(
                     Change(
                         principal: arn, policyName: grant.policyName, changed: true, stillAllowedBy: [], unchecked: [],
                         otherAccess: [], personalLogins: other?.personalLogins, roleDeleted: true),
-                    "\(repository.trust.label) has no grant left. Deleted its role, which ends its sessions.\n")
+                    text: "\(repository.trust.label) has no grant left. Deleted its role, which ends its sessions.\n"
+                ).print(as: options.format)
                 other?.printPersonalLogins()
                 return
             }
@@ -120,13 +122,13 @@ extension AccessCommands {
             if let keptReason { lines.append(keptReason.sentences) }
             let other = await otherAccess()
             if changed { row?.warnOfConsequences() }
-            options.printResult(
+            try CommandReport(
                 Change(
                     principal: arn, policyName: grant.policyName, changed: changed,
                     stillAllowedBy: remaining.statements, unchecked: remaining.unchecked, otherAccess: other.sources,
                     personalLogins: other.personalLogins, roleDeleted: repository.map { _ in false },
-                    roleKeptReason: keptReason?.text),
-                lines.map { $0.asOneLine + "\n" }.joined())
+                    roleKeptReason: keptReason?.text), text: lines.map { $0.asOneLine + "\n" }.joined()
+            ).print(as: options.format)
             if changed { other.printNotes() }
             guard changed else {
                 throw CommandFailure(

@@ -41,7 +41,8 @@ extension AccessCommands.Grant {
 
             \(result.job)
             """
-        options.printResult(result, verbatim: (changes + [summary]).joined(separator: "\n"))
+        try CommandReport(result, verbatim: ColouredText((changes + [summary]).joined(separator: "\n"))).print(
+            as: options.format)
         for warning in result.warnings { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
         await role.client.warnIfNothingMatches(grant.pattern)
     }

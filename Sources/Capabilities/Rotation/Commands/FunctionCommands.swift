@@ -36,9 +36,10 @@ package enum FunctionCommands {
                 marker = page["NextMarker"]?.text
             } while marker != nil
             let table = TextTable.text(["NAME", "KIND", "ARN"], views.map { [$0.name, $0.kind, $0.arn] })
-            options.printResult(
+            try CommandReport(
                 ["functions": views],
-                views.isEmpty ? "There is no function. 'conclave function create' makes one.\n" : table)
+                text: views.isEmpty ? "There is no function. 'conclave function create' makes one.\n" : table
+            ).print(as: options.format)
         }
     }
 
@@ -72,7 +73,7 @@ package enum FunctionCommands {
                     "The paused rotation of '\(rotation.name)' needs this function: create it again to resume, or abandon that rotation."
                 )
             }
-            options.printResult(view, "Deleted \(view.arn).\n")
+            try CommandReport(view, text: "Deleted \(view.arn).\n").print(as: options.format)
         }
     }
 }

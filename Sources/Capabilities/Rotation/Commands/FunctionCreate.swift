@@ -124,7 +124,7 @@ struct FunctionCreate: AsyncParsableCommand {
             )
         }
         let view = try await function.create(using: client)
-        options.printResult(view, view.arn + "\n")
+        try CommandReport(view, text: view.arn + "\n").print(as: options.format)
     }
 
     /// Turns folders into patterns. A secret's name can end in a slash too, and a role for that one secret must not

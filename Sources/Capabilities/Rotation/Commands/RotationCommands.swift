@@ -24,7 +24,7 @@ package enum RotationCommands {
             let client = try options.client()
             if let operation { _ = try await client.callConclave(operation, ["SecretId": secret]) }
             let view = try await fetchStatus(client)
-            options.printResult(view, view.text)
+            try CommandReport(view, text: view.text).print(as: options.format)
         }
 
         func fetchStatus(_ client: APIClient) async throws -> RotationView {
@@ -118,7 +118,7 @@ package enum RotationCommands {
             guard let lastEvent = view.events.last(where: { $0.versionId == test.version && $0.isTestEvent }) else {
                 throw ClientFailure("the test is gone; check again")
             }
-            target.options.printResult(lastEvent, lastEvent.summary + "\n")
+            try CommandReport(lastEvent, text: lastEvent.summary + "\n").print(as: target.options.format)
             if view.versionId == test.version, view.state != .paused, target.options.format == .text {
                 FileHandles.print("The rotation is unfinished; 'conclave rotation retry' retries it now.\n")
             }

@@ -50,10 +50,12 @@ extension SignInCommands {
             }
             let nextStepHint =
                 "The role is new, and has no rights yet: conclave access grant --role \(target.name) --read 'FOLDER/*'\n"
-            options.printResult(
+            try CommandReport(
                 GrantResult(role: arn, changed: updatedPolicy != nil, created: role == nil),
-                "\(target.granteeDescription) can \(updatedPolicy == nil ? "already " : "")sign in to the role \(target.name).\n"
-                    + (role == nil ? nextStepHint : ""))
+                text:
+                    "\(target.granteeDescription) can \(updatedPolicy == nil ? "already " : "")sign in to the role \(target.name).\n"
+                    + (role == nil ? nextStepHint : "")
+            ).print(as: options.format)
             if let warning = target.warning(settings) {
                 FileHandles.printToStandardError("Warning: \(warning.asOneLine)")
             }
@@ -87,9 +89,10 @@ extension SignInCommands {
                 throw CommandFailure("the role has no such grant, so nothing was changed; \(advice)")
             }
             try await client.iam("UpdateAssumeRolePolicy", ["RoleName": target.name, "PolicyDocument": policy])
-            options.printResult(
+            try CommandReport(
                 GrantResult(role: role.arn, changed: true, created: false),
-                "Removed the grant. Credentials that were issued by it expire within 15 minutes.\n")
+                text: "Removed the grant. Credentials that were issued by it expire within 15 minutes.\n"
+            ).print(as: options.format)
             if grant.isMentioned(in: policy) {
                 FileHandles.printToStandardError("Another statement has the same name in it: \(advice).")
             }

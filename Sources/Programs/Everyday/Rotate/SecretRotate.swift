@@ -109,7 +109,8 @@ struct SecretRotate: AsyncParsableCommand {
         let next =
             outcome.nextRotation.map { " The next rotation is due by \($0)." }
             ?? (description == nil ? "" : " It has no schedule; --every sets one.")
-        options.printResult(outcome, "Rotated \(outcome.name), version \(version).\(next)\n")
+        try CommandReport(outcome, text: "Rotated \(outcome.name), version \(version).\(next)\n").print(
+            as: options.format)
     }
 
     /// Returns the notes of the rotation's steps.
