@@ -27,6 +27,7 @@ from support.operator import conclave
 from support.runner import running_runner
 from support.s3 import SeaweedFS
 from support.snapshots import schedule, wait_until_shipped
+from support.standby_rotation import resume
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("backups")
@@ -359,7 +360,7 @@ def test_rotated_password_and_deleted_key_survive_the_loss_of_all_nodes(tmp_path
 
     def login_problems(node: Node) -> dict[str, str]:
         with running_runner(node, node.directory / "runner", *trust):
-            result = json.loads(command_output(node, "rotation", "resume", "--format", "json"))
+            result = resume(node)
         return {problem["arn"]: problem["status"] for problem in result.get("login_problems", [])}
 
     with running_database(PostgreSQL) as database:
