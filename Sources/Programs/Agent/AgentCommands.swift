@@ -63,7 +63,7 @@ package struct AgentCommands: AsyncParsableCommand {
 
         @Flag(
             help:
-                "Write the files and exit, without serving credentials. Writes none and exits with 1 if a secret is missing or refused."
+                "Write the files and exit, without serving credentials. Writes none and exits with 1 if a secret is missing or refused, or would break its template."
         )
         var once = false
 
@@ -101,7 +101,9 @@ package struct AgentCommands: AsyncParsableCommand {
             {
                 throw source.missingSettingError("file to write", advice: "give --secret or --template")
             }
+            try IgnoredSettings.refuseVariables(among: EnvironmentVariables.names.filter { source.variable($0) != nil })
             let configuration = try AgentConfiguration(source, files: FileFlags(secrets: secret, templates: template))
+            try IgnoredSettings.refuseFlags(in: source, settings: configuration.agentSettings, isSingleRun: once)
             try await AgentProcess(initialConfiguration: configuration, isSingleRun: once).run()
         }
     }

@@ -49,7 +49,7 @@ struct AgentConfiguration: Sendable {
         newConfiguration.agentSettings.listener = agentSettings.listener
         newConfiguration.agentSettings.logLevel = agentSettings.logLevel
         try newConfiguration.checkPaths(logger: logger)
-        newConfiguration.logTemplateProblems(to: logger, previous: self)
+        newConfiguration.logUnusableTemplates(to: logger)
         if needsRestart {
             logger.warning("a change of listen, token-file, token-owner or log-level takes effect at the next start")
         }
@@ -57,16 +57,11 @@ struct AgentConfiguration: Sendable {
         return newConfiguration
     }
 
-    /// Logs every unusable template, and each warning that the configuration before a reload did not have.
-    func logTemplateProblems(to logger: Logger, previous: AgentConfiguration? = nil) {
+    func logUnusableTemplates(to logger: Logger) {
         for (spec, failure) in agentSettings.unusableTemplates {
             logger.error(
                 "cannot use a template; correct it and send SIGHUP",
                 metadata: ["template": "\(spec.template)", "path": "\(spec.path)", "reason": "\(failure)"])
-        }
-        var logged = Set(previous?.agentSettings.files.flatMap(\.templateWarnings) ?? [])
-        for warning in agentSettings.files.flatMap(\.templateWarnings) where logged.insert(warning).inserted {
-            logger.warning("a template may give a wrong result", metadata: ["reason": "\(warning)"])
         }
     }
 

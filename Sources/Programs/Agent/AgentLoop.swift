@@ -226,7 +226,8 @@ struct AgentLoop: Sendable {
                 reloadSchedule = RetrySchedule(nextRunAt: .now)
             } catch {
                 failedFiles.insert(managed.file)
-                logFailure("cannot refresh the file of a secret; retrying", error, managed.logMetadata)
+                let keeping = Self.isRegularFile(managed.file.path) ? "keeping the old one, and " : ""
+                logFailure("cannot refresh the file of a secret; \(keeping)retrying", error, managed.logMetadata)
             }
         }
     }

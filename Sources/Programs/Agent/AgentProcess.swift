@@ -14,19 +14,12 @@ struct AgentProcess {
     func run() async throws {
         let level = initialConfiguration.agentSettings.logLevel
         let logger = Logger(label: "conclave.agent") { _ in JSONLogHandler(logLevel: level) }
-        let unknownNames = ClientSettingsSource.unknownVariables(among: EnvironmentVariables.names).map {
-            Logger.MetadataValue.string($0)
-        }
-        if !unknownNames.isEmpty {
-            logger.warning(
-                "environment variables that are no settings are ignored", metadata: ["variables": .array(unknownNames)])
-        }
         try initialConfiguration.checkPaths(logger: logger)
         // A single run writes all files or none.
         if isSingleRun, let unusable = initialConfiguration.agentSettings.unusableTemplates.first {
             throw unusable.failure
         }
-        initialConfiguration.logTemplateProblems(to: logger)
+        initialConfiguration.logUnusableTemplates(to: logger)
         if isSingleRun { return try await SingleRun(configuration: initialConfiguration, logger: logger).run() }
         let process = ProcessEvents()
         let servedCredentials = ServedCredentials()

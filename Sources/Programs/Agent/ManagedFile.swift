@@ -30,7 +30,7 @@ struct ManagedFile: Sendable {
         if stat(spec.template, &status) == 0, status.st_mode & S_IFMT != S_IFREG {
             throw CommandFailure("the template '\(spec.template)' is not a regular file")
         }
-        let template = try Template(path: spec.template)
+        let template = try Template(path: spec.template, resultPath: spec.path)
         file = OutputFile(path: spec.path, mode: spec.mode, owner: spec.owner)
         try template.checkCanReplace(file)
         references = template.references
@@ -38,10 +38,6 @@ struct ManagedFile: Sendable {
     }
 
     var templatePath: String? { if case .template(let template) = origin { template.path } else { nil } }
-
-    var templateWarnings: [String] {
-        if case .template(let template) = origin { template.warnings + template.urlWarnings } else { [] }
-    }
 
     /// The names and ARNs of its secrets and parameters.
     var secretIDs: Set<String> { Set(references.map(\.source.id)) }

@@ -15,7 +15,8 @@ package struct RenderCommand: AsyncParsableCommand {
         discussion: """
             A placeholder is {{secret:NAME}}, {{secret:NAME#member}}, or {{ssm:NAME}} for a parameter. A filter keeps any value one value: \
             {{secret:prod/shop/db#password|json}}, and likewise json-unquoted, yaml, xml, properties, url, shell and base64. CloudFormation's {{resolve:secretsmanager:...}}, \
-            {{resolve:ssm:...}} and {{resolve:ssm-secure:...}} work too. Nothing is written unless every placeholder can be filled. To keep \
+            {{resolve:ssm:...}} and {{resolve:ssm-secure:...}} work too. Nothing is written unless every placeholder can be filled, with a value that \
+            does not break the JSON, URL or shell script around it. The filter raw inserts a value that is stored escaped. To keep \
             the file up to date, use 'conclave agent --template'.
 
             Example:
@@ -34,10 +35,7 @@ package struct RenderCommand: AsyncParsableCommand {
     @Option(help: "USER or USER:GROUP of that file; needs root. (default: your own)")
     var owner: String?
 
-    @Flag(
-        help:
-            "Treat warnings about the template as errors: write nothing, and exit with status 1. A missing |url stays a warning."
-    )
+    @Flag(help: "Also refuse a template that some other value would break.")
     var strict = false
 
     @OptionGroup var options: ClientOptions
@@ -49,12 +47,15 @@ package struct RenderCommand: AsyncParsableCommand {
     }
 
     package func run() async throws {
-        let template = try Template(path: template == "-" ? "/dev/stdin" : template)
-        for warning in template.warnings + template.urlWarnings {
-            FileHandles.printToStandardError("Warning: " + warning)
+        let isPiped = template == "-"
+        let template = try Template(path: isPiped ? "/dev/stdin" : template, resultPath: output)
+        if isPiped, template.blankText != nil {
+            throw CommandFailure("the template on standard input is empty; check the program that writes it")
         }
-        if strict, !template.warnings.isEmpty {
-            throw CommandFailure("nothing was written, since the template has warnings; correct it, or remove --strict")
+        if strict, !template.risks.isEmpty {
+            throw CommandFailure(
+                (["nothing was written, since --strict refuses the template; correct this:"] + template.risks)
+                    .joined(separator: "\n  "))
         }
         let client = try options.client()
         let file = try outputFile()

@@ -86,7 +86,7 @@ struct SelectionOptions: ParsableArguments {
                     "an outer 'conclave run' has chosen \(inheritedName); for the default, \(defaultName), start this command outside of it"
                 )
             }
-            for warning in project.variables.flatMap({ $0.warnings(folders: selection.folders) }) {
+            for warning in try project.variables.flatMap({ try $0.check(folders: selection.folders) }) {
                 logger.warning("\(warning)")
             }
         } else if selection.groups.isEmpty, let unused = try? ProjectFile.find() {

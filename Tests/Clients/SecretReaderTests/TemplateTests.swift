@@ -4,11 +4,11 @@ import Testing
 
 @testable import CommandLine
 
-/// Returns the template's error or its warnings as `conclave render` prints them, with a placeholder for each VALUE.
+/// Returns the template's error or else what `--strict` refuses, with a placeholder for each VALUE.
 private func diagnostics(_ text: String, filter: String = "url") -> String {
     do throws(CommandFailure) {
         let template = try Template(text.replacing("VALUE", with: "{{secret:db#p|\(filter)}}"), path: "t")
-        return template.warnings.map { "Warning: \($0)\n" }.joined()
+        return template.risks.map { "Strict: \($0)\n" }.joined()
     } catch { return "Error: " + error.description }
 }
 
@@ -19,41 +19,37 @@ struct TemplateTests {
         "shell": [
             "A=\\VALUE", "A=\"$(echo \"VALUE\")\"", "A=\"$(case a in a) echo \"VALUE\";; esac)\"", "A=VALUE\r\n",
             "sh <<'EOF'\nA=\"VALUE\"\nEOF", "# it's\nA='VALUE' # it's", "A=a#\"VALUE\"", "sh -c \"echo \"VALUE\"\"",
-            "A=\"a\\\"VALUE\"", "A=$'a\\'VALUE'",
+            "A=\"a\\\"VALUE\"", "A=$'a\\'VALUE'", "URL=\"postgres://app:VALUE@db\"", "A=\"a\nb VALUE\nc\"", "A=\"VALUE",
+            "A=\"${B:-VALUE}\"", "A=\"$(echo case) VALUE\"", "name: Bob's\nrun: |\n  echo \"a\n  VALUE\n  b\"",
         ],
-        "yaml": ["a: 'VALUE'"],
-        "json": ["{\"a\": \"VALUE\"}"],
+        "yaml": [
+            "a: 'VALUE'", "url: postgres://app:VALUE@db", "a: Bearer VALUE", "a: VALUE.example.org", "a: VALUE b",
+            "a: b,VALUE", "a: VALUE#b", "a: \"b VALUE\"", "a: 'it''s VALUE'", "a: \"b\n  c: VALUE\n  d\"",
+            "a: b\n  VALUE", "a: |\n  VALUE", "a: >-\n  b\n  VALUE", "- --password=VALUE", "a: [b VALUE]", "a: !VALUE",
+        ],
+        "json": [
+            "{\"a\": \"VALUE\"}", "{\"url\": \"postgres://app:VALUE@db\"}", "{\"a\": \"b\\\" VALUE\"}",
+            "{\"a\": \"b\"VALUE}", "a = 'b VALUE'", "url: postgres://app:VALUE", "URL=postgres://app:VALUE",
+            "a: Bearer VALUE", "- --password=VALUE", "a = VALUE.example.org", "a: |\n  VALUE", "a = `b VALUE`",
+        ],
         "json-unquoted": ["\"a\\VALUE\""],
         "properties": ["a=\\VALUE"],
+        "xml": ["<a b=VALUE/>"],
     ]
 
-    private static let suspectPositions: [String: [String]] = [
+    private static let fragilePositions: [String: [String]] = [
         "shell": [
-            "URL=\"postgres://app:VALUE@db\"", "A='aVALUE'", "A=\"a\nb VALUE\nc\"", "A=\"VALUE",
-            "A=`echo VALUE`", "A=\"${B:-VALUE}\"", "A=${B:VALUE}", "A=$((VALUE))", "((A = VALUE))",
-            "A[VALUE]=1", "A=$VALUE", "A=\"$(echo case) VALUE\"",
-            "cat <<EOF\nA=VALUE\nEOF", "cat <<EOF\n EOF\nVALUE\nEOF",
-            "cat <<VALUE",
-            "name: Bob's job\nrun: |\n  cat <<EOF\n  A=VALUE\n  EOF", "name: Bob's\nrun: |\n  echo \"a\n  VALUE\n  b\"",
-            "name: Bob's\nrun: |\n  echo 'a\n  VALUE\n  b'",
-            "name: Bob's job\nrun: echo 'a VALUE b'\nnote: it's",
-            "sudo /bin/bash -e -lc a\\ VALUE",
+            "A='aVALUE'", "A=`echo VALUE`", "A=${B:VALUE}", "A=$((VALUE))", "((A = VALUE))", "A[VALUE]=1", "A=$VALUE",
+            "cat <<EOF\nA=VALUE\nEOF", "cat <<EOF\n EOF\nVALUE\nEOF", "cat <<VALUE", "ssh host \"app VALUE\"",
+            "name: Bob's job\nrun: |\n  cat <<EOF\n  A=VALUE\n  EOF", "name: Bob's\nrun: |\n  echo 'a\n  VALUE\n  b'",
+            "name: Bob's job\nrun: echo 'a VALUE b'\nnote: it's", "sudo /bin/bash -e -lc a\\ VALUE",
             "if eval echo VALUE", "run: eval A=VALUE", "a=([VALUE]=1)", "a+=(b\n[1+VALUE]=1)", "[[ VALUE -eq 1 ]]",
             "[[ a && ( 1 -lt VALUE ) ]]", "let a=VALUE",
         ],
-        "yaml": [
-            "url: postgres://app:VALUE@db", "a: Bearer VALUE", "a: VALUE.example.org", "a: VALUE b", "a: b,VALUE",
-            "a: VALUE#b", "a: \"b VALUE\"", "a: 'it''s VALUE'", "a: \"b\n  c: VALUE\n  d\"", "a: b\n  VALUE",
-            "a: |\n  VALUE", "a: >-\n  b\n  VALUE", "- --password=VALUE", "a: [b VALUE]", "a: b\nc:VALUE", "a: !VALUE",
-        ],
-        "json": [
-            "{\"url\": \"postgres://app:VALUE@db\"}", "{\"a\": \"b\\\" VALUE\"}", "{\"a\": \"b\"VALUE}",
-            "a = 'b VALUE'",
-            "url: postgres://app:VALUE", "URL=postgres://app:VALUE", "a: Bearer VALUE", "- --password=VALUE",
-            "a = VALUE.example.org", "a=bVALUE", "a: |\n  VALUE", "a = `b VALUE`",
-        ],
+        "yaml": ["a: |\n  b = VALUE", "a: b\nc:VALUE"],
+        "json": ["a=bVALUE"],
         "json-unquoted": ["a: VALUE", "{\"a\": VALUE}", "a: 'b VALUE'", "# 5\"\na: VALUE", "#!/bin/sh\nA=VALUE"],
-        "xml": ["<a><![CDATA[VALUE]]></a>", "<a b=VALUE/>", "<?a b=\"VALUE\"?>", "<!ENTITY a \"VALUE\">"],
+        "xml": ["<a><![CDATA[VALUE]]></a>", "<?a b=\"VALUE\"?>", "<!ENTITY a \"VALUE\">"],
     ]
 
     private static let rightPositions: [String: [String]] = [
@@ -73,27 +69,24 @@ struct TemplateTests {
         ],
         "json-unquoted": ["a: \"VALUE\"", "a: \"b\\\" VALUE\"", "a = \"\"\"\nVALUE\n\"\"\"", "a: 5\"\nb: \"VALUE\""],
         "json|base64": ["a: \"b VALUE\""],
+        "json|raw": ["echo 'a = VALUE'"],
+        "raw": ["{\"a\": VALUE}", "x://a:VALUE@b", "#!/bin/sh\napp VALUE"],
+        "url": ["#!/bin/sh\napp \"x://a:VALUE@b/VALUE?c=VALUE\"", "{\"a\": \"x://a:VALUE@b\"}"],
     ]
 
     @Test("a filter that would give a wrong value is rejected with its line", arguments: wrongPositions)
     func wrongPosition(filter: String, texts: [String]) { expect("Error", filter: filter, texts: texts) }
 
-    @Test("a filter that may give a wrong value gets a warning with its line", arguments: suspectPositions)
-    func suspectPosition(filter: String, texts: [String]) { expect("Warning", filter: filter, texts: texts) }
+    @Test("a filter that some value would break is refused only by --strict", arguments: fragilePositions)
+    func fragilePosition(filter: String, texts: [String]) { expect("Strict", filter: filter, texts: texts) }
 
-    @Test(
-        "punctuation around a quoting filter is an error only if it undoes the quoting",
-        arguments: ["json", "yaml", "shell"])
-    func neighbours(filter: String) {
-        let characters = "a \n\"'`$#<>([{.:=-|@"
-        for start in ["", "a: ", "#!/bin/sh\n"] {
-            for before in characters {
-                for after in characters where before != after || !"\"'".contains(before) {
-                    let text = "\(start)\(before)VALUE\(after)"
-                    #expect(!diagnostics(text, filter: filter).hasPrefix("Error"), "\(text)")
-                }
-            }
+    @Test("the name of the template or of its result shows a shell script without #!")
+    func scriptByName() throws {
+        func isScript(_ path: String, _ result: String? = nil) throws -> Bool {
+            try Template("A={{secret:a}}", path: path, resultPath: result).risks.contains { $0.contains("|shell") }
         }
+        #expect(try isScript("env.sh.template") && isScript("t", "/run/env.sh"))
+        #expect(try !isScript(".env.template") && !isScript("acme.sh.conf", "a.sh/b"))
     }
 
     private func expect(_ severity: String, filter: String, texts: [String]) {
@@ -128,7 +121,7 @@ struct TemplateTests {
     @Test("a shell's quotes refuse a variable, also if they resemble data", arguments: expandingPositions)
     func expandingPosition(text: String) {
         #expect(refusesVariables(text))
-        #expect(diagnostics(text, filter: "shell").hasSuffix("a later value may be refused\n"))
+        #expect(diagnostics(text, filter: "shell").contains("|shell "))
     }
 
     private static let literalPositions: [String] = [
@@ -160,12 +153,18 @@ struct TemplateTests {
         "ssm /a/b", "\nsecret:db", "arn:aws:secretsmanager:r:1:secret:db", " with secret \"db\" ",
         "- $a := secret (print $b) -", " (secret \"db\").Data ", " op://prod/db/password ", "vault:secret/db#p",
         " .Data.data.password | toJSON ",
-        ".NAME", " tojson .API_KEY ", "- .S3_KEY | quote ", "\u{A0}secret:db",
+        ".DB_PASSWORD", " tojson .NAME ", "- .S3_KEY | quote ", "\u{A0}secret:db",
     ]
 
-    @Test("a near miss gets a warning unless it is escaped", arguments: nearMisses)
+    @Test("a near miss is refused unless it is escaped", arguments: nearMisses)
     func nearMiss(content: String) {
-        #expect(diagnostics("a\n{{\(content)}}").hasPrefix("Warning: line 2 of 't': this "))
+        #expect(diagnostics("a\n{{\(content)}}").hasPrefix("Error: line 2 of 't': this "))
+        #expect(diagnostics("{{\\\(content)}}").isEmpty)
+    }
+
+    @Test("a Go template's field that names no secret is refused only by --strict", arguments: [".VERSION", " .NAME "])
+    func upperCaseField(content: String) {
+        #expect(diagnostics("{{\(content)}}").hasPrefix("Strict: line 1 of 't': this "))
         #expect(diagnostics("{{\\\(content)}}").isEmpty)
     }
 
@@ -177,7 +176,8 @@ struct TemplateTests {
         for index in content.indices {
             let text = "{{\(content[..<index])\(character)\(content[index...])}}"
             if (try? Template(text, path: "t").references) == expected { continue }
-            #expect(diagnostics(text).contains("invisible character U+"), "\(text)")
+            let error = #expect(throws: (any Error).self) { try Template(text, path: "t").render(FetchedVersions()) }
+            #expect(error.map { "\($0)".contains("invisible character U+") } == true, "\(text)")
         }
     }
 

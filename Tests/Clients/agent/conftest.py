@@ -11,7 +11,8 @@ import pytest
 
 from support.agent import FakeCluster, put
 from support.node import MARKER, Node, executable, new_name
-from support.templates import Run
+from support.templates import Run, fill_template
+from support.waiting import wait_for
 
 
 @pytest.fixture
@@ -55,3 +56,45 @@ def make_secret(sm: Any) -> Callable[[Any], str]:
         return sm.create_secret(Name=new_name(), **member)["Name"]
 
     return make
+
+
+@pytest.fixture(scope="module")
+def secret_names() -> dict[str, str]:
+    """The secrets that `render_values` has created for this module, by value."""
+    return {}
+
+
+@pytest.fixture
+def render_values(start_agent, node: Node, make_secret, values: list[str], secret_names: dict, tmp_path: Path):
+    """Returns `render_values(*texts)`, which gives for each text its results by value, without the refused values.
+
+    VALUE stands for a placeholder with `filters`, and the test's module defines the fixture `values`. One agent renders
+    them all, since `conclave render` stops at the first refusal.
+    """
+
+    def render(*texts: str, filters: str = "") -> list[dict[str, str]]:
+        # Whole secrets, since the agent holds back every file with a member of a secret if one is refused.
+        for value in set(values) - set(secret_names):
+            secret_names[value] = make_secret(value)
+        outputs = {}
+        for text in texts:
+            template = text.replace("VALUE", f"{{{{secret:NAME{filters}}}}}")
+            for value in values:
+                path = outputs[text, value] = tmp_path / f"{len(outputs)}.out"
+                path.with_suffix(".in").write_bytes(fill_template(template, secret_names[value]))
+        options = [f"--template={path.with_suffix('.in')}={path}" for path in outputs.values()]
+        agent = start_agent(node.client_environment(), *options)
+
+        def is_done() -> bool:
+            log = agent.log.read_text()
+            assert "cannot use a template" not in log
+            return all(path.exists() or f"/{path.stem}.in': the value of" in log for path in outputs.values())
+
+        wait_for(is_done, 60, "a file or a refusal for each template")
+        assert agent.stop() == 0
+        return [
+            {value: outputs[text, value].read_bytes().decode() for value in values if outputs[text, value].exists()}
+            for text in texts
+        ]
+
+    return render

@@ -84,23 +84,18 @@ def test_agent_restores_deleted_output_and_rereads_its_template_on_sighup(
     wait_for_text(result, "pl41n!")
 
 
-def test_agent_writes_a_suspect_template_and_logs_each_warning_once(start_agent, node: Node, sm, make_secret, tmp_path):
-    name = make_secret("pl41n-a")
-    template, result, copy = (tmp_path / file for file in ("template", "result", "copy"))
-    line = fill_template("KEY = b{{secret:NAME|json}}\n", name)
-    template.write_bytes(line)
-    agent = start_agent(
-        node.client_environment(), "--template", f"{template}={result}", "--template", f"{template}={copy}"
-    )
-    wait_for_text(copy, 'KEY = b"pl41n-a"\n')
-    sm.put_secret_value(SecretId=name, SecretString="pl41n-b")
-    wait_for_text(result, 'KEY = b"pl41n-b"\n')
-    template.write_bytes(line * 2)
-    agent.signal(signal.SIGHUP)
-    wait_for_text(result, 'KEY = b"pl41n-b"\n' * 2)
-    assert agent.stop() == 0
-    log = agent.log.read_text()
-    assert (log.count("line 1 of"), log.count("line 2 of")) == (1, 1) and "pl41n" not in log
+@pytest.mark.parametrize(
+    "options, cause",
+    [
+        ("--once --secret a=a --refresh-seconds 5", "--refresh-seconds has no effect with --once"),
+        ("--listen none --secret a=a --token-file t", "--token-file has no effect while listen is 'none'"),
+        ("--listen none --secret a=a --reload-signal USR1", "--reload-signal has no effect without --reload-pid-file"),
+        ("--token-file t --reload-command true", "--reload-command has no effect without --secret"),
+    ],
+)
+def test_flag_without_effect_is_refused(conclave, tmp_path, options, cause):
+    assert cause in conclave("agent", *options.split(), status=1).stderr.decode()
+    assert not list(tmp_path.iterdir())
 
 
 def test_bad_template_does_not_hold_back_other_files(start_agent, conclave, node: Node, sm, make_secret, tmp_path):

@@ -87,7 +87,7 @@ def test_json_filter_round_trips(apply_filters):
 
 def test_json_unquoted_filter_round_trips_inside_double_quotes(apply_filters):
     values = [*TRICKY_VALUES, "a\0b"]
-    text = "[" + ",".join(f'"<{one}>"' for one in apply_filters("|json-unquoted", values)) + "]"
+    text = "[" + ",".join(f'"<{one}>"' for one in apply_filters("|json-unquoted|raw", values)) + "]"
     assert json.loads(text) == yaml.safe_load(text) == [f"<{value}>" for value in values]
 
 
@@ -288,7 +288,7 @@ OTHER_GRAMMARS = {
     "script as a value": ("#!/bin/sh\nsh -c VALUE", "shell", "a; $(b)"),
     "here-document": ("#!/bin/sh\ncat <<EOF\nA=VALUE\nEOF\n", "shell", "it s"),
     "quoted here-document": ("#!/bin/sh\nsh <<'EOF'\nA=VALUE\nEOF\n", "shell", "a\n$(b)"),
-    "nomad": ('a = VALUE\n{{ with secret "db" }}{{ end }}', "json", "it s"),
+    "nomad": ('a = VALUE\n{{ env "PORT" }} {{ .VERSION }}', "json", "it s"),
 }
 
 
@@ -297,34 +297,20 @@ def test_right_template_renders_whatever_its_grammar(conclave, make_secret, case
     text, filter, value = OTHER_GRAMMARS[case]
     template = text.replace("VALUE", f"{{{{secret:{make_secret(value)}|{filter}}}}}")
     quoted = f"'{value}'" if filter == "shell" else json.dumps(value)
-    assert conclave("render", "-", input=template.encode()).stdout.decode() == text.replace("VALUE", quoted)
-
-
-@pytest.mark.parametrize(
-    "text, cause",
-    [
-        ('sh -c "echo {{secret:NAME|shell}}"', 'pass it as "$1"'),
-        ("url: postgres://{{secret:NAME|yaml}}:{{secret:NAME|yaml}}@db", "longer value; use |json-unquoted"),
-        ('{{ with secret "NAME" }}{{ end }} {{secret:NAME}}', "reference of Vault"),
-    ],
-    ids=["shell", "yaml", "vault"],
-)
-def test_possible_mistake_renders_with_one_warning(conclave, make_secret, text, cause):
-    done = conclave("render", "-", input=fill_template(f"first\n{text}", make_secret(MARKER)))
-    (warning,) = done.stderr.decode().splitlines()
-    assert warning.startswith("Warning: line 2 of") and cause in warning and MARKER.encode() in done.stdout
+    done = conclave("render", "-", input=template.encode())
+    assert (done.stdout.decode(), done.stderr) == (text.replace("VALUE", quoted), b"")
 
 
 @pytest.mark.parametrize(
     "text, value",
     [
-        ('echo "a VALUE"', '";b;"'),
+        ('ssh host "a VALUE"', '";b;"'),
         ("echo 'a VALUE'", "|b"),
         ("A='aVALUE'", " b"),
         ("A=$VALUE", "\\';b #"),
         ("cat <<EOF\nVALUE\nEOF", "\nEO\\\nF\nb"),
         ("cat <<-EOF\nVALUE\nEOF", "\n\tEOF\nb"),
-        ("cat <<'EOF'\nurl=\"a VALUE\"\nEOF", "\nEOF\nb"),
+        ("cat <<'EOF'\nurl='a VALUE'\nEOF", "\nEOF\nb"),
         ("echo `a VALUE`", "`"),
         ("echo $((VALUE))", "$(b)"),
         ("cat <<EOF\nVALUE\nEOF", "`b`"),

@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from support.marks import long_cases
-from support.node import MARKER, new_name
+from support.node import MARKER
 from support.templates import fill_template
 from support.waiting import wait_for
 
@@ -26,7 +26,7 @@ VALUES = [
 ]
 # Each script prints the value, or the filter's output. The comma in a format shows where a word ends.
 PLACES = {
-    "double quotes": 'printf %s, "Bearer VALUE"',
+    "ssh": 'ssh() { printf %s, "$2"; }; ssh host "app VALUE"',
     "single quotes": "printf %s, 'Bearer VALUE.'",
     "here-document": "cat <<EOF\nA=VALUE\nEOF",
     "sh -c": 'sh -c "printf %s, VALUE"',
@@ -44,19 +44,12 @@ RARE_PLACES = {
     "redirection of both outputs": "bash <<'END'\neval printf %s, &>out VALUE; cat out\nEND",
     "trap": "trap 'printf %s, 'VALUE EXIT",
     "command eval": "command eval printf %s, VALUE",
-    "assignment": 'a="x VALUE"; printf %s, "$a"',
     "single-quoted assignment": "A='x VALUE.'; printf %s, \"$A\"",
-    "continued line": 'printf %s, \\\n  "a VALUE"',
-    "string of several lines": 'printf %s, "a\nb: VALUE\nc"',
-    "default": 'printf %s, "${unset:-VALUE}"',
-    "substitution": 'printf %s, "$(printf %s, "a VALUE")"',
     "backticks": 'a=`printf %s, VALUE`; printf %s "$a"',
-    "quotes in backticks": 'a=`printf %s, "a VALUE"`; printf %s "$a"',
     "part of a script": "bash -c 'printf %s, 'VALUE",
     "single-quoted script": "bash -c 'printf %s, VALUE.'",
     "quotes in a script": "bash -c \"printf %s, 'a VALUE.'\"",
     "script in a here-document": "sh <<EOF\nprintf %s, VALUE\nEOF",
-    "quotes in a here-document": "bash <<'EOF'\nprintf %s, \"a\nVALUE\"\nEOF",
     "substitution in a here-document": "cat <<EOF\n$(printf %s, VALUE)\nEOF",
 }
 
@@ -71,39 +64,8 @@ def run_shell(shell: str, script: str, directory: Path) -> str:
 
 
 @pytest.fixture(scope="module")
-def secret_names(node) -> dict[str, str]:
-    client = node.client()
-    return {value: client.create_secret(Name=new_name(), SecretString=value)["Name"] for value in VALUES}
-
-
-@pytest.fixture
-def render_values(start_agent, node, secret_names, tmp_path):
-    """Returns `render_values(*texts)`, which gives for each text its results by value, without the refused values.
-
-    One agent renders them all, since `conclave render` stops at the first refusal.
-    """
-
-    def render(*texts: str) -> list[dict[str, str]]:
-        outputs = {}
-        for text in texts:
-            for value, name in secret_names.items():
-                path = outputs[text, value] = tmp_path / f"{len(outputs)}.out"
-                path.with_suffix(".in").write_bytes(fill_template(text.replace("VALUE", PLACEHOLDER), name))
-        options = [f"--template={path.with_suffix('.in')}={path}" for path in outputs.values()]
-        agent = start_agent(node.client_environment(), *options)
-
-        def is_done() -> bool:
-            log = agent.log.read_text()
-            return all(path.exists() or f"/{path.stem}.in': the value of" in log for path in outputs.values())
-
-        wait_for(is_done, 60, "a file or a refusal for each template")
-        assert agent.stop() == 0
-        return [
-            {value: outputs[text, value].read_text() for value in VALUES if outputs[text, value].exists()}
-            for text in texts
-        ]
-
-    return render
+def values() -> list[str]:
+    return VALUES
 
 
 @pytest.mark.parametrize("place", [*PLACES, *long_cases(*RARE_PLACES)])
@@ -116,7 +78,7 @@ def test_value_is_refused_exactly_if_a_shell_would_change_it(render_values, tmp_
             expected = usual.replace("'plain'", quote(value)).replace("plain", value)
             if run_shell(shell, script, tmp_path) != expected:
                 del intact[value]
-    without_shebang, with_shebang = render_values(text, "#!/bin/sh\n" + text)
+    without_shebang, with_shebang = render_values(text, "#!/bin/sh\n" + text, filters="|shell")
     assert without_shebang == intact
     assert with_shebang == {value: "#!/bin/sh\n" + script for value, script in intact.items()}
 
@@ -134,7 +96,9 @@ def test_value_is_refused_exactly_if_a_shell_would_change_it(render_values, tmp_
     ids=["yaml", "json", "go", "java"],
 )
 def test_string_of_another_format_takes_every_value_that_it_can_hold(render_values, tmp_path, text, parse):
-    unescaped, escaped = render_values(text, text.replace("VALUE", "{{secret:NAME|shell|json-unquoted}}"))
+    unescaped, escaped = render_values(
+        text, text.replace("VALUE", "{{secret:NAME|shell|json-unquoted}}"), filters="|shell"
+    )
     assert list(unescaped) == [value for value in VALUES if not set(value) & set("'\"\\\n")]
     assert list(escaped) == VALUES
     for value, result in [*unescaped.items(), *escaped.items()]:
@@ -144,19 +108,22 @@ def test_string_of_another_format_takes_every_value_that_it_can_hold(render_valu
 @pytest.mark.parametrize(
     "text, parse",
     [
-        (r"""sh -c 'printf %s "a '{{secret:NAME|shell|shell}}\"""" + "\n", str),
-        (r'run: "printf %s \"a {{secret:NAME|shell|json-unquoted}}\""', lambda text: yaml.safe_load(text)["run"]),
-        ('<a run="printf %s &quot;a {{secret:NAME|shell|xml}}&quot;"/>', lambda text: ElementTree.XML(text).get("run")),
+        (r"""sh -c "printf %s 'a "{{secret:NAME|shell|shell}}.\'""" + "\n", str),
+        ("""run: "printf %s 'a {{secret:NAME|shell|json-unquoted}}.'" """, lambda text: yaml.safe_load(text)["run"]),
+        (
+            '<a run="printf %s &apos;a {{secret:NAME|shell|xml}}.&apos;"/>',
+            lambda text: ElementTree.XML(text).get("run"),
+        ),
     ],
     ids=["shell", "json-unquoted", "xml"],
 )
 def test_second_filter_keeps_the_check_of_the_inner_command(
     render_values, conclave, make_secret, tmp_path, text, parse
 ):
-    results, direct = render_values(text, 'printf %s "a VALUE"')
+    results, direct = render_values(text, "printf %s 'a VALUE.'", filters="|shell")
     assert list(results) == list(direct)
     for value, result in results.items():
-        assert run_shell("sh", parse(result), tmp_path) == "a " + quote(value)
+        assert run_shell("sh", parse(result), tmp_path) == f"a {value}."
     done = conclave("render", "-", "--strict", input=fill_template(text, make_secret("plain")), status=1)
     assert b"|shell adds the quotes itself" in done.stderr
 
@@ -169,22 +136,22 @@ def test_second_filter_keeps_the_check_of_the_inner_command(
     ],
     ids=["script", "json"],
 )
-def test_value_quoted_twice_for_a_script_gives_no_warning(conclave, make_secret, tmp_path, text, parse):
+def test_value_quoted_twice_for_a_script_passes_strict(conclave, make_secret, tmp_path, text, parse):
     value = " ".join(VALUES)
     result = conclave("render", "-", "--strict", input=fill_template(text, make_secret(value))).stdout.decode()
     assert run_shell("sh", parse(result), tmp_path) == value
 
 
-def test_warning_for_an_assignment_prints_a_spelling_for_toml(conclave, make_secret, tmp_path):
+def test_refusal_of_an_assignment_prints_a_spelling_for_toml(conclave, make_secret, tmp_path):
     spelling = 'key = "app {{secret:NAME|shell|json-unquoted}}"'
-    done = conclave("render", "-", input=fill_template(f'key="app {PLACEHOLDER}"', make_secret("plain")))
+    done = conclave("render", "-", input=fill_template(f'key="app {PLACEHOLDER}"', make_secret("plain")), status=1)
     assert f"in TOML, write {spelling}" in done.stderr.decode()
     value = " ".join(VALUES)
     result = conclave("render", "-", "--strict", input=fill_template(spelling, make_secret(value))).stdout.decode()
     assert run_shell("sh", 'app() { printf %s "$1"; }; ' + json.loads(result.partition("=")[2]), tmp_path) == value
 
 
-# A mistake, the spelling that its warning prints, and a script with that spelling in place of ADVICE.
+# A mistake, the spelling that --strict prints, and a script with that spelling in place of ADVICE.
 ADVICE = [
     ('app "a VALUE b"', '"a "VALUE" b"', "app ADVICE"),
     ("app 'a VALUE b'", "'a 'VALUE' b'", "app ADVICE"),
@@ -201,17 +168,16 @@ ADVICE = [
 ]
 
 
-def test_each_warning_prints_a_spelling_that_keeps_any_value(conclave, make_secret, tmp_path):
-    def render(texts: list[str], value: str, *options: str) -> subprocess.CompletedProcess:
+def test_each_refusal_prints_a_spelling_that_keeps_any_value(conclave, make_secret, tmp_path):
+    def render(texts: list[str], value: str, status: int) -> subprocess.CompletedProcess:
         template = "".join(f"{text}\n" for text in texts).replace("VALUE", PLACEHOLDER)
-        return conclave("render", "-", *options, input=fill_template(template, make_secret(value)))
+        return conclave("render", "-", "--strict", input=fill_template(template, make_secret(value)), status=status)
 
-    warnings = render([mistake for mistake, _, _ in ADVICE], MARKER).stderr.decode().splitlines()
-    for warning, (_, spelling, _) in zip(warnings, ADVICE, strict=True):
-        assert spelling.replace("VALUE", PLACEHOLDER) in warning and "a later value may be refused" in warning
+    for mistake, spelling, _ in ADVICE:
+        assert spelling.replace("VALUE", PLACEHOLDER) in render([mistake], MARKER, 1).stderr.decode()
 
     value = " ".join(VALUES).replace("EOF", "")
-    script = render([text.replace("ADVICE", spelling) for _, spelling, text in ADVICE], value, "--strict").stdout
+    script = render([text.replace("ADVICE", spelling) for _, spelling, text in ADVICE], value, 0).stdout
     (tmp_path / "app").write_text('#!/bin/sh\nprintf %s, "$@"\n')
     (tmp_path / "app").chmod(0o700)
     for shell in SHELLS:
@@ -221,16 +187,16 @@ def test_each_warning_prints_a_spelling_that_keeps_any_value(conclave, make_secr
 def test_refused_value_keeps_the_file_in_every_command(start_agent, conclave, node, sm, make_secret, tmp_path):
     name = make_secret("first")
     template, result = tmp_path / "template", tmp_path / "result"
-    template.write_bytes(fill_template(f'echo "Bearer {PLACEHOLDER}"', name))
+    template.write_bytes(fill_template('{"password": "{{secret:NAME}}"}', name))
     option = f"--template={template}={result}"
     agent = start_agent(node.client_environment(), option)
     wait_for(result.exists, 20, "the file")
 
-    sm.put_secret_value(SecretId=name, SecretString=MARKER + "$9fQ")
+    sm.put_secret_value(SecretId=name, SecretString=MARKER + '"')
     for words in (["render", template], ["render", template, "-o", result], ["agent", "--once", option]):
-        assert b"has shell syntax" in conclave(*words, status=1).stderr
-    wait_for(lambda: "has shell syntax" in agent.log.read_text(), 20, "the refusal in the log")
-    assert result.read_text() == "echo \"Bearer 'first'\""
+        assert b"would break the JSON string" in conclave(*words, status=1).stderr
+    wait_for(lambda: "would break the JSON string" in agent.log.read_text(), 20, "the refusal in the log")
+    assert result.read_text() == '{"password": "first"}'
 
     assert "up to date again" not in agent.log.read_text()
     conclave("secret", "rollback", name)
@@ -239,4 +205,4 @@ def test_refused_value_keeps_the_file_in_every_command(start_agent, conclave, no
     sm.put_secret_value(SecretId=name, SecretString="third")
     wait_for(lambda: "third" in result.read_text(), 20, "the next value")
     log = agent.log.read_text()
-    assert "a later value may be refused" in log and "cannot refresh the file" in log and MARKER not in log
+    assert "keeping the old one" in log and MARKER not in log

@@ -65,12 +65,19 @@ MISTAKES = [
     ("A={{secret:NAME|shell}}\r\n", "x", "CRLF"),
     ('URL="postgres://app:{{secret:NAME|shell}}@db"', "a$(echo RAN)b", "could run the value"),
     ("export A='a {{secret:NAME|shell}}'", MARKER + ";echo RAN", "has shell syntax"),
-    ('  readonly url="a {{secret:NAME|shell}}"', MARKER + "$(echo RAN)", "would take effect"),
-    ('A="a {{secret:NAME|json-unquoted}}"', MARKER + "$(echo RAN)", "would expand or run"),
-    ('A="a"{{secret:NAME|json-unquoted}}', MARKER + ";echo RAN", "use |shell, outside"),
+    ('  readonly url="a {{secret:NAME|shell}}"', MARKER + "$(echo RAN)", "may reach the program"),
+    ('A="a {{secret:NAME|json-unquoted}}"', MARKER + "$(echo RAN)", "use |shell instead, outside"),
+    ('A="a"{{secret:NAME|json-unquoted}}', MARKER + ";echo RAN", "use |shell instead"),
+    ("password: {{ secret NAME#password }}", "x", "put a backslash after the {{"),
+    ('{{ with secret "NAME" }}{{ end }}', "x", "reference of Vault"),
+    ("{{secret:NAME#a\u200bb}}", {"ab": MARKER}, "invisible character U+200B"),
+    ("url: postgres://app:{{secret:NAME|yaml}}@db", "x", "longer value; use |json-unquoted"),
+    ("url: postgres://app:{{secret:NAME}}@db", MARKER + "@", "would break the URL; add |url"),
+    ('password: "{{secret:NAME}}"', MARKER + '"', "would break the string; add |json-unquoted"),
+    ("export A={{secret:NAME}}", MARKER + " b", "would break the shell command; add |shell"),
     ("{{- secret:NAME -}}", "x", "resembles a placeholder"),
     ("# A={{secret:NAME|shell}}", MARKER + "\necho RAN", "end the comment"),
-    ("""curl -d '{"a": {{secret:NAME|json}}}'""", MARKER + "'", "end the quotes"),
+    ("""curl -d '{"a": {{secret:NAME|json}}}'""", MARKER + "'", "quotes around the JSON"),
     ("<a>{{secret:NAME|xml}}</a>", MARKER + "\x1b", "XML cannot hold"),
     ("<a>{{secret:NAME|xml}}</a>", MARKER + "\uffff", "XML cannot hold"),
     ("{{secret:NAME/missing}}", "x", "ResourceNotFoundException"),
@@ -165,43 +172,33 @@ def test_empty_template_does_not_replace_a_file(conclave, tmp_path, text):
 
 
 @pytest.mark.parametrize("text", [b"", b"\n"])
-def test_empty_template_that_erases_nothing_renders_with_a_warning(conclave, tmp_path, text):
+def test_empty_template_that_erases_nothing_renders(conclave, tmp_path, text):
     (tmp_path / "t").write_bytes(text)
     for words in (["render", "t"], ["render", "t", "-o", "out"], ["agent", "--once", "--template", "t=out"]):
-        assert b"is empty" in conclave(*words).stderr
+        assert b"is empty" not in conclave(*words).stderr
+    assert b"is empty" in conclave("render", "-", input=text, status=1).stderr
     assert (tmp_path / "out").read_bytes() == text
 
 
 @pytest.mark.parametrize(
-    "text",
+    "text, advice",
     [
-        'password: {{ with secret "prod/db" }}{{ .Data.password }}{{ end }}',
-        "url: postgres://app:{{secret:NAME|yaml}}@db",
-        'echo "a {{secret:NAME|shell}}"',
-        "\n",
+        ("postgres://app:{{secret:NAME}}@db", "|url"),
+        ('{"password": "{{secret:NAME}}"}', "|json-unquoted"),
+        ("password: {{secret:NAME}}", "|yaml"),
+        ('sh -c "echo {{secret:NAME|shell}}"', 'pass it as "$1"'),
+        ("\n", "is empty"),
     ],
-    ids=["vault", "yaml", "shell", "empty"],
+    ids=["url", "json", "unknown", "shell", "empty"],
 )
-def test_strict_writes_nothing_after_a_warning(conclave, make_secret, tmp_path, text):
-    template = fill_template(text, make_secret(MARKER))
+def test_strict_refuses_a_template_that_another_value_would_break(conclave, make_secret, tmp_path, text, advice):
+    (tmp_path / "t").write_bytes(fill_template(text, make_secret("plain")))
     (tmp_path / "out").write_text("good")
-    warning = conclave("render", "-", input=template).stderr
+    assert not conclave("render", "t").stderr
     for options in ([], ["-o", "out"]):
-        message = conclave("render", "-", "--strict", *options, input=template, status=1).stderr
-        assert warning in message and b"nothing was written" in message
+        message = conclave("render", "t", "--strict", *options, status=1).stderr.decode()
+        assert advice in message and "nothing was written" in message
     assert (tmp_path / "out").read_text() == "good"
-
-
-def test_password_in_a_url_without_its_filter_warns_and_passes_strict(conclave, make_secret):
-    lines = [
-        "a: https://{{secret:NAME}}",
-        "b: me@example.org",
-        "c: postgres://app:{{secret:NAME|url}}@db/shop",
-        "d: postgres://app:{{secret:NAME}}@db/shop",
-    ]
-    done = conclave("render", "-", "--strict", input=fill_template("\n".join(lines), make_secret("plain")))
-    [warning] = done.stderr.decode().splitlines()
-    assert "line 4" in warning and "|url" in warning and done.stdout.endswith(b"app:plain@db/shop")
 
 
 def test_control_characters_are_escaped_on_a_terminal(conclave, make_secret):

@@ -15,6 +15,7 @@ from support.launched import IDLE, program_variables, run, run_script, startup_e
 from support.marks import LONG, long_cases
 from support.node import executable
 from support.parameters import new_path, put
+from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("launcher")
 
@@ -94,6 +95,23 @@ def test_unusable_placeholder_names_its_line(node, sm, write):
         write({"env": {"A": "first\n" + secret(reference)}})
         error = startup_error(node, "--quiet")
         assert "line 1 of" in error and cause in error
+
+
+def test_value_that_breaks_a_url_starts_and_restarts_no_program(node, sm, write, tmp_path):
+    name = store(sm, "p@ss")
+    write({"env": {"URL": f"postgres://app:{secret(name)}@db"}})
+    error = startup_error(node, "--quiet")
+    assert "would break the URL; add |url" in error and "p@ss" not in error
+
+    sm.put_secret_value(SecretId=name, SecretString="first")
+    options = ["--restart", "--restart-delay-seconds=0", "--quiet"]
+    with run_script(node, tmp_path, *options, script=f"echo $URL; {IDLE}") as app:
+        app.wait_for("postgres://app:first@db")
+        assert app.log == ""
+        sm.put_secret_value(SecretId=name, SecretString="a/b")
+        wait_for(lambda: "would break the URL" in app.log, 20, "the refusal in the log")
+        sm.put_secret_value(SecretId=name, SecretString="third")
+        app.wait_for("postgres://app:third@db")
 
 
 def test_restart_and_mask_follow_the_login(node, sm, write, tmp_path):

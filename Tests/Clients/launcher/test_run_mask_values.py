@@ -109,7 +109,7 @@ def test_output_without_secrets_is_unchanged_under_a_typical_env_file(node, sm, 
 def test_each_placeholder_of_the_env_map_is_judged_by_its_own_name(node, sm, tmp_path):
     login = store(sm, {"username": "shop", "password": "it's/1", "host": "db.example.org", "port": 5432})
     templates = {
-        "AUTH_DB": "postgres://<username|url>:<password|url>@<host>:<port|json>",
+        "AUTH_DB": "postgres://<username|url>:<password|url>@<host>:<port|json|raw>",
         "LISTEN": "<port>",
         "DB_NAME": "<password|base64>",
     }

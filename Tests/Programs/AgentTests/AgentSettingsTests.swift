@@ -172,10 +172,14 @@ struct AgentSettingsTests {
         #expect(callable == [service])
     }
 
-    @Test("a misspelled variable is reported")
-    func misspelledVariables() {
-        let names = ["CONCLAVE_AGENT_LISTEN", "CONCLAVE_AGENT_CONFIG", "CONCLAVE_AGENT_LISTN", "CONCLAVE_DATA_DIR"]
-        #expect(ClientSettingsSource.unknownVariables(among: names) == ["CONCLAVE_AGENT_LISTN"])
+    @Test("a misspelled variable is refused", arguments: ["LISTN", "ROLE_ARN", "RELOAD_COMAND", "ONCE"])
+    func misspelledVariable(name: String) {
+        #expect(throws: CommandFailure.self) { try IgnoredSettings.refuseVariables(among: ["CONCLAVE_AGENT_" + name]) }
+    }
+
+    @Test("settings and unrelated variables pass", arguments: ["LISTEN", "CONFIG", "SERVICE_HOST", "PORT", "VERSION"])
+    func otherVariable(name: String) throws {
+        try IgnoredSettings.refuseVariables(among: ["CONCLAVE_AGENT_" + name, "CONCLAVE_DATA_DIR"])
     }
 
     @Test("values in printed commands are shell-quoted")

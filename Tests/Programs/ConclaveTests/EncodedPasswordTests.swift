@@ -16,7 +16,8 @@ struct EncodedPasswordTests {
         case export(ExportFile.Format, EnvironmentDialect?)
 
         static let all: [Encoding] =
-            TemplateFilter.allCases.map(filter) + ExportFile.Format.allCases.map { export($0, nil) }
+            TemplateFilter.allCases.filter { $0 != .raw }.map(filter)
+            + ExportFile.Format.allCases.map { export($0, nil) }
             + EnvironmentDialect.allCases.map { export(.env, $0) }
 
         var isUnquotedSetting: Bool {

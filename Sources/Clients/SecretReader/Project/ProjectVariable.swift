@@ -1,5 +1,5 @@
 internal import AgentConfig
-internal import CommandLine
+package import CommandLine
 internal import Crypto
 
 /// One entry of a project file's `env` map. Messages quote no literal, since a user may have put a secret there.
@@ -11,6 +11,8 @@ package struct ProjectVariable: Sendable {
     package let location: String
     /// Has no references if the value is a literal.
     package let template: Template
+    /// Whether the tag `!!str` says that the text is meant as it is.
+    private let isTagged: Bool
 
     /// Whether the value is an empty literal, which yields to a stored value of the same name.
     package var isEmpty: Bool { text.isEmpty }
@@ -34,31 +36,38 @@ package struct ProjectVariable: Sendable {
         self.name = name
         self.text = text
         self.location = location
+        isTagged = scalar.tag != nil
         template = try Template(text, path: path, line: line)
     }
 
-    /// Returns the possible mistakes in the value.
+    /// Refuses a reference that lacks its braces.
     ///
     /// - Parameter folders: The environment's folders, by which a secret's name is recognized.
-    package func warnings(folders: [String]) -> [String] {
-        var warnings = template.blankText == nil ? template.warnings : []
-        if resemblesReference(folders: folders) {
-            warnings.append(
+    /// - Returns: Warnings for text that may be a mistake, or meant for the program, like the name of a secret to read.
+    package func check(folders: [String]) throws(CommandFailure) -> [String] {
+        guard !isTagged else { return [] }
+        let keep = "to keep the text, put !!str before it"
+        var warnings: [String] = []
+        if template.references.isEmpty {
+            let message =
                 "\(location): \(name) is plain text, but resembles a reference; "
-                    + "to read a value, write \"{{secret:NAME#member}}\" or \"{{ssm:NAME}}\"")
+                + "to read a value, write \"{{secret:NAME#member}}\" or \"{{ssm:NAME}}\"; \(keep)"
+            let isInFolder = folders.contains(where: text.hasPrefix)
+            if ["secret:", ValueReference.parameterPrefix].contains(where: text.hasPrefix)
+                || (isInFolder && text.contains("#"))
+            {
+                throw CommandFailure(message)
+            }
+            if isInFolder || resemblesMember { warnings.append(message) }
         }
         if text.contains("${") {
-            warnings.append("\(location): \(name) keeps ${...} as text; to insert a value, write {{secret:NAME}}")
-        }
-        if !template.linesWithUnescapedUserInfo.isEmpty {
-            warnings.append("\(location): \(Template.userInfoWarning(about: "the URL in \(name)"))")
+            warnings.append(
+                "\(location): \(name) keeps ${...} as text; to insert a value, write {{secret:NAME}}; \(keep)")
         }
         return warnings
     }
 
-    private func resemblesReference(folders: [String]) -> Bool {
-        guard template.references.isEmpty else { return false }
-        if (["secret:", ValueReference.parameterPrefix] + folders).contains(where: text.hasPrefix) { return true }
+    private var resemblesMember: Bool {
         let id = String(text.prefix { $0 != "#" })
         return id != text && id.first?.isLetter == true && id.contains("/") && id.hasOnlySecretNameCharacters
     }

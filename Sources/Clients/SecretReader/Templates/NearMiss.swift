@@ -11,6 +11,8 @@ enum NearMiss {
     case invisibleCharacter(String)
     /// A reference in the syntax of the named tool.
     case foreignReference(tool: String)
+    /// A field like `.VERSION`. It may be Doppler's, but is ordinary in other Go templates, so only `--strict` refuses it.
+    case upperCaseField
 
     private static let keywords: Set = [
         "secret", "secrets", "secretsmanager", "secretmanager", "secrets-manager", "secret-manager", "secrets_manager",
@@ -25,6 +27,9 @@ enum NearMiss {
         "getsecretbyname": "Infisical",
     ]
 
+    /// Doppler's own functions, and the words by which a field names a secret.
+    private static let dopplerWords = ["tojson", "fromjson", "PASSWORD", "SECRET", "TOKEN", "_KEY"]
+
     /// - Parameter afterBraces: The rest of the template after `{{`.
     init?(_ afterBraces: ArraySlice<UInt8>) {
         // Go, Jinja and Handlebars mark the trimming of white space with these characters.
@@ -37,8 +42,9 @@ enum NearMiss {
             self = .foreignReference(tool: tool)
         } else if content.starts(with: ".Data.data.".utf8) {
             self = .foreignReference(tool: "Vault")
-        } else if Self.isDopplerReference(content) {
-            self = .foreignReference(tool: "Doppler")
+        } else if Self.hasUpperCaseField(content) {
+            let isDoppler = Self.dopplerWords.contains { content.contains($0.utf8) }
+            self = isDoppler ? .foreignReference(tool: "Doppler") : .upperCaseField
         } else {
             return nil
         }
@@ -50,6 +56,7 @@ enum NearMiss {
             case .misspelledPlaceholder: "this resembles a placeholder, but is none"
             case .invisibleCharacter(let character): "this resembles a placeholder, but has \(character)"
             case .foreignReference(let tool): "this is a reference of \(tool), which Conclave does not fill in"
+            case .upperCaseField: "this may be a reference of Doppler, which Conclave does not fill in"
             }
         return
             "\(cause); write {{secret:NAME#member}} or {{ssm:NAME}}, or put a backslash after the {{ to keep it as text"
@@ -64,7 +71,7 @@ enum NearMiss {
     }
 
     /// Finds `.API_KEY` and `tojson .API_KEY`. Short names are left out, since other Go templates have `.ID` or `.URL`.
-    private static func isDopplerReference(_ content: ArraySlice<UInt8>) -> Bool {
+    private static func hasUpperCaseField(_ content: ArraySlice<UInt8>) -> Bool {
         let words = content.split { $0.isWhitespace || $0 == "|" }.drop { word in
             ["if", "with", "tojson", "fromjson"].contains { word.elementsEqual($0.utf8) }
         }

@@ -10,9 +10,7 @@ package struct Template: Sendable {
         let reference: ValueReference
         let filters: [TemplateFilter]
         let line: Int
-        var placement: Placement?
-        /// The filter whose output ``placement`` applies to.
-        var checkedFilterIndex = 0
+        var checks: [Check] = []
     }
 
     enum Part: Sendable {
@@ -24,31 +22,29 @@ package struct Template: Sendable {
     package static let byteCountMax = 16 << 20
 
     package let path: String
-    /// Possible mistakes, each with its line. They depend only on the template's text, so they hold no secret value.
-    package let warnings: [String]
-    let linesWithWarnings: Set<Int>
+    /// What `--strict` refuses, each with its line. It depends only on the template's text.
+    package let risks: [String]
     let parts: [Part]
     /// The whole text, if it has only white space and NUL bytes.
     package let blankText: [UInt8]?
 
-    package init(path: String) throws(CommandFailure) { try self.init(try TextFile.read(path), path: path) }
+    /// - Parameter resultPath: The file that gets the result. Its name may show that the template is a shell script.
+    package init(path: String, resultPath: String? = nil) throws(CommandFailure) {
+        try self.init(try TextFile.read(path), path: path, resultPath: resultPath)
+    }
 
     /// - Parameter line: The line that all messages name, if the text is one value in the file.
     /// - Throws: ``CommandFailure`` with the line of an invalid placeholder.
-    init(_ text: String, path: String, line: Int? = nil) throws(CommandFailure) {
+    init(_ text: String, path: String, resultPath: String? = nil, line: Int? = nil) throws(CommandFailure) {
         blankText = text.utf8.allSatisfy { $0.isWhitespace || $0 == 0 } ? Array(text.utf8) : nil
         self.path = path
         var parser = TemplateParser(text, fixedLine: line)
-        do throws(InvalidValue) { parts = try parser.parts() } catch {
+        do throws(InvalidValue) { parts = try parser.parts(paths: [path, resultPath ?? path]) } catch {
             throw CommandFailure("line \(parser.line) of '\(path)': \(error.reason)")
         }
-        linesWithWarnings = Set(parser.warnings.map(\.line))
         var seen: Set<String> = []
-        let lineWarnings = parser.warnings.sorted { $0.line < $1.line }.map {
-            "line \($0.line) of '\(path)': \($0.reason)"
-        }
-        warnings =
-            blankText == nil ? lineWarnings.filter { seen.insert($0).inserted } : ["the template '\(path)' is empty"]
+        let lineRisks = parser.risks.sorted { $0.line < $1.line }.map { "line \($0.line) of '\(path)': \($0.reason)" }
+        risks = blankText == nil ? lineRisks.filter { seen.insert($0).inserted } : ["the template '\(path)' is empty"]
     }
 
     package var references: [ValueReference] {
@@ -96,42 +92,22 @@ package struct Template: Sendable {
         let location = "line \(placeholder.line) of '\(path)'"
         var value: SecretBytes
         do throws(ClientFailure) { value = try fetchedVersions.value(of: placeholder.reference) } catch {
-            throw error.withContext(location)
+            let character = "\(placeholder.reference)".invisibleCharacter
+            throw error.withContext(location + (character.map { ", whose placeholder has \($0)" } ?? ""))
         }
         onValue(value, placeholder.reference)
         do throws(InvalidValue) {
             if placeholder.filters.isEmpty { try TemplateFilter.requireText(value, allowsNUL: false) }
+            try placeholder.check(value, filterCount: 0)
             for (index, filter) in placeholder.filters.enumerated() {
                 value = try filter.apply(to: value)
                 guard value.count <= Self.byteCountMax else {
                     throw InvalidValue("becomes \(Self.tooLargeText); use fewer filters")
                 }
                 onValue(value, placeholder.reference)
-                guard index == placeholder.checkedFilterIndex else { continue }
-                switch placeholder.placement {
-                case .forbids(let texts, let reason) where value.contains(anyOf: texts): throw InvalidValue(reason)
-                case .suspect(let reason, let forbidden) where value.contains(anyOf: forbidden):
-                    let advice = filter == .shell ? "|shell \(reason)" : "use |shell, outside of quotes"
-                    throw InvalidValue("has shell syntax that would take effect here: \(advice)")
-                default: break
-                }
+                try placeholder.check(value, filterCount: index + 1)
             }
         } catch { throw ClientFailure("\(location): the value of '\(placeholder.reference)' \(error.reason)") }
         return value
-    }
-}
-
-extension SecretBytes {
-    fileprivate func contains(anyOf texts: [String]) -> Bool {
-        withUnsafeBytes { bytes in
-            texts.contains { text in
-                var rest = bytes[...]
-                for part in text.split(separator: Placement.anyText) {
-                    guard let range = rest.firstRange(of: part.utf8) else { return false }
-                    rest = rest[range.upperBound...]
-                }
-                return true
-            }
-        }
     }
 }

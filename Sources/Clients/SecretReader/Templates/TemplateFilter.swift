@@ -6,6 +6,8 @@ internal import Encodings
 package enum TemplateFilter: String, CaseIterable, Sendable {
     case json, yaml, url, shell, base64, xml, properties
     case jsonUnquoted = "json-unquoted"
+    /// Changes nothing, and tells the checks that the value is escaped already.
+    case raw
 
     var addsQuotes: Bool { self == .json || self == .yaml || self == .shell }
 
@@ -18,7 +20,7 @@ package enum TemplateFilter: String, CaseIterable, Sendable {
 
     /// - Throws: ``InvalidValue`` if the format cannot represent the value.
     package func apply(to value: SecretBytes) throws(InvalidValue) -> SecretBytes {
-        if self != .url, self != .base64 { try Self.requireText(value, allowsNUL: self != .shell) }
+        if self != .url, self != .base64 { try Self.requireText(value, allowsNUL: self != .shell && self != .raw) }
         if self == .xml { try Self.requireXMLCharacters(value) }
         return value.withUnsafeBytes { bytes in
             switch self {
@@ -27,6 +29,7 @@ package enum TemplateFilter: String, CaseIterable, Sendable {
             case .shell: Self.collect { Self.singleQuote(bytes, $0) }
             case .xml: Self.collect { Self.escapeXML(bytes, $0) }
             case .properties: Self.collect { Self.write(bytes, escaping: Self.propertiesEscape, $0) }
+            case .raw: value
             case .url: Self.collect { Self.percentEncode(bytes, $0) }
             case .base64: SecretBytes(count: Base64.encodedCount(bytes.count)) { Base64.encode(bytes, into: $0) }
             }

@@ -11,7 +11,8 @@ struct TemplateParser {
     /// The line number of the placeholder being parsed.
     private(set) var line: Int
     private let countsLines: Bool
-    private(set) var warnings: [(line: Int, reason: String)] = []
+    /// The text that only `--strict` refuses.
+    private(set) var risks: [(line: Int, reason: String)] = []
 
     init(_ text: String, fixedLine: Int? = nil) {
         remainingBytes = Array(text.utf8)[...]
@@ -19,7 +20,10 @@ struct TemplateParser {
         countsLines = fixedLine == nil
     }
 
-    mutating func parts() throws(InvalidValue) -> [Template.Part] { try checkingPlacements(of: try split()) }
+    /// - Parameter paths: The template's and its result's.
+    mutating func parts(paths: [String]) throws(InvalidValue) -> [Template.Part] {
+        try addingChecks(to: try split(), paths: paths)
+    }
 
     private mutating func split() throws(InvalidValue) -> [Template.Part] {
         var parts: [Template.Part] = []
@@ -33,11 +37,8 @@ struct TemplateParser {
                     continue
                 }
                 if let nearMiss = NearMiss(afterBraces) {
-                    // No other template language reads `{{- secret:NAME -}}`.
-                    if Self.beginsPlaceholder(afterBraces.drop { $0.isOne(of: "-~+") }) {
-                        throw InvalidValue(nearMiss.reason)
-                    }
-                    warnings.append((line, nearMiss.reason))
+                    guard case .upperCaseField = nearMiss else { throw InvalidValue(nearMiss.reason) }
+                    risks.append((line, nearMiss.reason))
                 }
                 let escaped = afterBraces.dropFirst()
                 if afterBraces.starts(with: "\\"), Self.beginsPlaceholder(escaped) || NearMiss(escaped) != nil {
@@ -51,10 +52,10 @@ struct TemplateParser {
         return parts + [.text(text)]
     }
 
-    /// Gives each placeholder its ``Placement``, rejects the invalid ones, and warns of the suspect ones. The last
-    /// filter decides, since its output is what the program reads. If it only escapes the output of `shell` for a
-    /// string, the command in that string counts too.
-    private mutating func checkingPlacements(of parts: [Template.Part]) throws(InvalidValue) -> [Template.Part] {
+    /// Gives each placeholder the checks for its place, and rejects those that no value would pass.
+    private mutating func addingChecks(to parts: [Template.Part], paths: [String]) throws(InvalidValue)
+        -> [Template.Part]
+    {
         var outline: [UInt8] = []
         var markers: [(part: Int, offset: Int, placeholder: Template.Placeholder)] = []
         for (index, part) in parts.enumerated() {
@@ -66,40 +67,11 @@ struct TemplateParser {
             }
         }
         var parts = parts
-        var placements: [[TemplateFilter]: [Int: Placement]] = [:]
-        var stringPlacements = placements
+        var finder = PlacementFinder(outline[...], paths: paths)
         for (index, offset, var placeholder) in markers {
-            guard let filter = placeholder.filters.last else { continue }
-            var filters = placeholder.filters
-            if placements[filters] == nil {
-                placements[filters] = Placement.scan(outline[...], for: filter, after: filters.dropLast())
-                if filter == .jsonUnquoted || filter == .xml, filters.dropLast().last == .shell {
-                    stringPlacements[filters] = ShellScanner.scanStrings(in: outline[...], after: filters.dropLast(2))
-                }
-            }
-            placeholder.placement = placements[filters]?[offset]
-            if placeholder.placement == nil, let placement = stringPlacements[filters]?[offset] {
-                placeholder.placement = placement
-                filters.removeLast()
-            }
-            // The backslashes that a second `shell` adds are not the value's.
-            while filters.suffix(2) == [.shell, .shell] { filters.removeLast() }
-            placeholder.checkedFilterIndex = filters.count - 1
             line = placeholder.line
-            switch placeholder.placement {
-            case .invalid(let reason): throw InvalidValue("|\(filter.rawValue) \(reason)")
-            case .suspect(let reason, let forbidden):
-                if filter.addsQuotes, let quote = outline[..<offset].last, quote.isOne(of: "\"'"),
-                    outline[(offset + 1)...].first == quote
-                {
-                    throw InvalidValue(
-                        "|\(filter.rawValue) adds the quotes itself; remove those around the placeholder"
-                            + (filter == .shell ? ", and use |json or |yaml if no shell reads it" : ""))
-                }
-                let consequence = forbidden.isEmpty ? "" : "; otherwise a later value may be refused"
-                warnings.append((line, "|\(filters[placeholder.checkedFilterIndex].rawValue) \(reason)\(consequence)"))
-            case .forbids, nil: break
-            }
+            placeholder.checks = try finder.checks(at: offset, filters: placeholder.filters)
+            if let risk = placeholder.risk(sharesLine: finder.sharesLine(at: offset)) { risks.append((line, risk)) }
             parts[index] = .placeholder(placeholder)
         }
         return parts
@@ -127,10 +99,9 @@ struct TemplateParser {
         remainingBytes = afterBraces[end...].dropFirst(Self.closingBraces.count)
         let fields = afterBraces[..<end].split(separator: UInt8(ascii: "|"), omittingEmptySubsequences: false)
             .map { String(decoding: $0, as: UTF8.self).trimmed }
-        let note = fields.joined().invisibleCharacter.map { "this placeholder has \($0)" }
-        if let note { warnings.append((line, note + "; remove it unless the name has it too")) }
         do throws(InvalidValue) { return try placeholder(fields: fields) } catch {
-            throw note.map { InvalidValue($0 + "; remove it") } ?? error
+            throw fields.joined().invisibleCharacter.map { InvalidValue("this placeholder has \($0); remove it") }
+                ?? error
         }
     }
 

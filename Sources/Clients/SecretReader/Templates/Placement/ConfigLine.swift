@@ -17,10 +17,20 @@ struct ConfigLine {
             let spelling = isXML ? "{{secret:NAME|shell|xml}}" : "{{secret:NAME|shell|json-unquoted}}"
             var forbidden = hasEscapes ? ["\\"] : []
             if quote.hasPrefix("\"") { forbidden.append(quote) }
-            if quote == "\"" { forbidden.append("\n") }
-            return .suspect(
+            if quote == "\"" { forbidden += ["\n", "\r"] }
+            return .fragile(
                 reason: "does not escape the value for the string around it; write \(spelling) inside double quotes",
                 forbidden: forbidden)
+        }
+
+        /// What the string's own syntax means for a value without a filter.
+        var unfilteredPlacement: Placement {
+            if isXML { return .unescaped(in: "the XML attribute", advice: "add |xml", forbidden: [quote, "&", "<"]) }
+            guard hasEscapes else {
+                return .unescaped(
+                    in: "the string", advice: "use double quotes, and add |json-unquoted", forbidden: [quote])
+            }
+            return .unescaped(in: "the string", advice: "add |json-unquoted", forbidden: placement.forbidden)
         }
 
         /// The text that a shell gets. It has the same placeholders as ``content``.
@@ -70,6 +80,20 @@ struct ConfigLine {
         rest = text[lineStart...]
         endsWithTag = rest.prefix { $0 != "\n" }.last { !$0.isWhitespace } == UInt8(ascii: ">")
         repeat { rest = rest.drop(while: \.isBlank) } while readToken()
+    }
+
+    /// Finds the placeholders in strings, supposing that they have no filter.
+    static func scanUnfiltered(_ outline: Placement.Outline) -> [Int: Placement] {
+        var placements: [Int: Placement] = [:]
+        var rest = outline
+        while !rest.isEmpty {
+            let line = ConfigLine(in: outline, at: rest.startIndex)
+            for string in line.strings {
+                for index in string.content.markers { placements[index] = string.unfilteredPlacement }
+            }
+            rest = outline[line.endIndex...].drop { $0 != "\n" }.dropFirst()
+        }
+        return placements
     }
 
     /// - Returns: Whether the line may have more strings.

@@ -37,10 +37,14 @@ enum JSONStringScanner {
                 if byte == openQuote { quote = nil }
                 word = rest.prefix(0)
             } else if byte == Placement.marker {
-                if isInLongerValue(between: line[..<index], and: rest) || word.contains("://".utf8) {
+                if isStringPrefix(word), !isInLongerValue(between: [], and: rest) {
+                    placements[index] = .maybeInsideLongerValue
+                } else if isInLongerValue(between: line[..<index], and: rest) || word.contains("://".utf8) {
                     placements[index] = .insideLongerValue
                 } else if isInQuotedJSON, hasSingleQuotes {
-                    placements[index] = .forbids(["'"], reason: "has a ', which would end the quotes around the JSON")
+                    placements[index] = .unescaped(
+                        in: "the single quotes around the JSON", advice: "close them around it, and add |shell",
+                        forbidden: ["'"])
                 }
                 word = line[index...index]
             } else if word.isEmpty, byte == "#" || (byte == "/" && rest.starts(with: "/")) {
@@ -55,6 +59,11 @@ enum JSONStringScanner {
                 word = line[(word.isEmpty ? index : word.startIndex)...index]
             }
         }
+    }
+
+    /// Whether the word ends like `b` or `key=u`, which a programming language may put before a string.
+    private static func isStringPrefix(_ word: Placement.Outline) -> Bool {
+        word.last?.isOne(of: "bBuUL") == true && word.dropLast().last?.isOne(of: "=") != false
     }
 
     /// Tells "it's" from a string with a prefix, like Python's `f'...'`.

@@ -1,18 +1,22 @@
-/// What the text around a placeholder means for its filter. A filter's output is only right where the file's reader
+/// What the text around a placeholder means for its value. A filter's output is only right where the file's reader
 /// starts a new value: inside other quotes, its own quotes would become part of the value, and would protect nothing.
 ///
-/// The scanners in this folder read an ``Outline``, and return a placement for each placeholder that has a problem.
-/// They can only guess the file's grammar, so a placement is ``suspect(reason:forbidden:)`` unless it is surely wrong.
+/// The scanners in this folder read an ``Outline``, and return a placement for each placeholder that some value would
+/// break. They can only guess the file's grammar, so they refuse single values where they can, and not the template.
 enum Placement: Sendable {
     /// The reader would get a wrong value, whatever the secret is. The template is refused.
     ///
     /// - Parameter reason: Completes a sentence that starts with the filter's name.
     case invalid(reason: String)
-    /// The result is wrong in some formats, or for some values. The template is rendered with a warning.
+    /// The filter does not protect every value here.
     ///
     /// - Parameter reason: Completes a sentence that starts with the filter's name.
-    /// - Parameter forbidden: Shell syntax that would take effect here. A value that contains it is refused.
-    case suspect(reason: String, forbidden: [String] = [])
+    /// - Parameter forbidden: Syntax that would take effect here. A value that contains it is refused.
+    case fragile(reason: String, forbidden: [String] = [])
+    /// The value is not escaped for this place, such as "the URL", so it must not contain one of these texts.
+    case unescaped(in: String, advice: String, forbidden: [String])
+    /// The value stands in JSON without quotes, so it must be JSON itself.
+    case jsonValue(isKey: Bool)
     /// The position is right, but the value must not contain one of these texts, which would end its surroundings.
     ///
     /// - Parameter reason: Completes a sentence that starts with the value.
@@ -26,10 +30,18 @@ enum Placement: Sendable {
     /// Stands for any text inside a forbidden text.
     static let anyText: Character = "\0"
 
-    static let insideQuotes = suspect(
-        reason: "adds the quotes itself, but seems to stand inside quotes; " + partAdvice)
-    static let insideLongerValue = suspect(
-        reason: "adds quotes, which may become part of a longer value; " + partAdvice)
+    /// Stand for the value's start and end in a forbidden text.
+    static let (start, end) = ("\u{E000}", "\u{E001}")
+    /// A forbidden text that every value contains. Unlike ``invalid(reason:)``, it also holds inside a nested text.
+    static let everyValue = String(anyText)
+    static let controlCharacters = (UInt8(1)..<0x20).map { String(Unicode.Scalar($0)) }
+
+    static let insideQuotes = fragile(
+        reason: "adds the quotes itself, but stands inside quotes; " + partAdvice, forbidden: [everyValue])
+    static let insideLongerValue = fragile(reason: longerValueReason, forbidden: [everyValue])
+    /// Where some formats take the filter's quotes as their own, as in Python's `b"..."`.
+    static let maybeInsideLongerValue = fragile(reason: longerValueReason)
+    private static let longerValueReason = "adds quotes, which become part of a longer value; " + partAdvice
     private static let partAdvice =
         "use |json-unquoted inside the double quotes of JSON, YAML or TOML, or |url for a part of a URL"
     static let afterBackslash = invalid(reason: "cannot follow a backslash, which would change the value; remove it")
@@ -37,15 +49,16 @@ enum Placement: Sendable {
     /// The texts for which a value is refused.
     var forbidden: [String] {
         switch self {
-        case .invalid: []
-        case .suspect(_, let texts), .forbids(let texts, _): texts
+        case .invalid, .jsonValue: []
+        case .fragile(_, let texts), .forbids(let texts, _), .unescaped(_, _, let texts): texts
         }
     }
 
     func alsoForbidding(_ texts: [String]) -> Placement {
         switch self {
-        case .invalid: self
-        case .suspect(let reason, _): .suspect(reason: reason, forbidden: forbidden + texts)
+        case .invalid, .jsonValue: self
+        case .unescaped(let place, let advice, _): .unescaped(in: place, advice: advice, forbidden: forbidden + texts)
+        case .fragile(let reason, _): .fragile(reason: reason, forbidden: forbidden + texts)
         case .forbids(_, let reason): .forbids(forbidden + texts, reason: reason)
         }
     }
@@ -61,7 +74,7 @@ enum Placement: Sendable {
         case .xml: XMLScanner.scan(outline)
         case .properties: escapedMarkers(in: outline)
         case .jsonUnquoted: UnquotedJSONScanner.scan(outline).merging(escapedMarkers(in: outline)) { $1 }
-        case .url, .base64: [:]
+        case .url, .base64, .raw: [:]
         }
     }
 
@@ -74,4 +87,9 @@ enum Placement: Sendable {
         }
         return placements
     }
+}
+
+extension Placement.Outline {
+    /// The indices of the placeholders.
+    var markers: [Int] { indices.filter { self[$0] == Placement.marker } }
 }

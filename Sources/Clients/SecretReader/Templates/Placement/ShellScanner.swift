@@ -1,8 +1,9 @@
 /// Follows the quoting of a POSIX shell or Bash, to find the placeholders where a single-quoted word is not read as one.
 ///
 /// `|shell` says that a shell reads the text, so all quotes count as the shell's, except those of a ``ConfigLine``.
+/// For a placeholder without that filter, it reads only text that is surely a shell's, and ``ShellPlace`` has the rules.
 struct ShellScanner {
-    private enum Context: Equatable {
+    enum Context: Equatable {
         /// The script itself, `$(...)` or `(...)`. In an open `case`, a `)` ends a pattern.
         case commands(openCases: Int)
         case singleQuotes, dollarQuotes
@@ -21,12 +22,18 @@ struct ShellScanner {
         let stripsTabs: Bool
         /// Whether it belongs to HCL or a Dockerfile, where no shell expands the body before it runs.
         let isConfig: Bool
+        /// Whether it is the input of a shell.
+        let isScript: Bool
     }
 
     /// Limits the recursion into here-documents, backticks and strings.
     private static let depthMax = 4
+    private static let beforeCRLF = Placement.invalid(
+        reason: "ends a line with CRLF, and a shell would add the CR to the value; save the template with LF")
 
     private let text: Placement.Outline
+    /// The last filter of the placeholders.
+    private let filter: TemplateFilter?
     /// The filters before `shell`, whose output a second evaluation reads.
     private let previousFilters: [TemplateFilter]
     private let depth: Int
@@ -55,49 +62,52 @@ struct ShellScanner {
     }
 
     static func scan(_ outline: Placement.Outline, after previousFilters: [TemplateFilter]) -> [Int: Placement] {
-        ShellScanner(scanning: outline, after: previousFilters, depth: 0, in: nil).placements
+        ShellScanner(scanning: outline, filter: .shell, after: previousFilters, depth: 0, in: nil).placements
     }
 
     /// Scans the commands in strings of another format, for a `shell` filter whose output is escaped for the string.
     static func scanStrings(in outline: Placement.Outline, after filters: [TemplateFilter]) -> [Int: Placement] {
-        ShellScanner(scanning: outline, after: filters, depth: 0, in: nil).stringPlacements.mapValues {
+        ShellScanner(scanning: outline, filter: .shell, after: filters, depth: 0, in: nil).stringPlacements.mapValues {
             // The string's reader may remove the cause, such as a CR.
-            if case .invalid(let reason) = $0 { .suspect(reason: reason) } else { $0 }
+            if case .invalid(let reason) = $0 { .fragile(reason: reason) } else { $0 }
         }
     }
 
-    /// For a filter that escapes nothing for a shell: in lines that a shell reads, the value must not expand.
-    static func forbidExpansions(in outline: Placement.Outline) -> [Int: Placement] {
-        let reason = "has a $ or `, which a shell would expand or run; use |shell, outside of quotes"
-        let isScript = hasShellShebang(outline)
+    /// Scans for placeholders that do not end with `shell`: the whole of a script, or else the lines that set variables.
+    static func scanUnescaped(_ outline: Placement.Outline, filter: TemplateFilter?, isScript: Bool) -> [Int: Placement]
+    {
         var placements: [Int: Placement] = [:]
-        for line in outline.lines where isScript || isQuotedAssignment(line) {
-            for index in line.indices where line[index] == Placement.marker {
-                placements[index] = .forbids(["$", "`"], reason: reason)
+        for text in isScript ? [outline] : outline.lines.filter(isAssignment) {
+            placements.merge(ShellScanner(scanning: text, filter: filter, after: [], depth: 0, in: nil).placements) {
+                $1
             }
         }
         return placements
     }
 
-    private static func hasShellShebang(_ outline: Placement.Outline) -> Bool {
+    static func hasShellShebang(_ outline: Placement.Outline) -> Bool {
         let words = outline.prefix { $0 != "\n" }.split { $0.isWhitespace || $0 == "/" }
         return outline.starts(with: "#!".utf8)
             && words.contains { ShellWords.shells.contains(String(decoding: $0, as: UTF8.self)) }
     }
 
-    /// Whether the line starts like `NAME="`, with a name in upper case, or like `export name='`.
-    private static func isQuotedAssignment(_ line: Placement.Outline) -> Bool {
+    /// Whether the line starts like `NAME="`, with a name in upper case, like `local name='`, or like `export name=`.
+    private static func isAssignment(_ line: Placement.Outline) -> Bool {
         let command = line.drop(while: \.isBlank)
         let keyword = ["export ", "readonly ", "local ", "declare -x "].first { command.starts(with: $0.utf8) }
         let afterName = command.dropFirst(keyword?.utf8.count ?? 0).drop {
             $0.isWordCharacter && (keyword != nil || $0 < UInt8(ascii: "a"))
         }
-        return ["=\"", "='"].contains { afterName.starts(with: $0.utf8) }
+        return (keyword == "export " ? ["="] : ["=\"", "='"]).contains { afterName.starts(with: $0.utf8) }
     }
 
-    private init(scanning outline: Placement.Outline, after filters: [TemplateFilter], depth: Int, in start: Context?) {
-        allowsApostrophes = !outline.starts(with: "#!".utf8)
-        isScript = start != nil || Self.hasShellShebang(outline)
+    private init(
+        scanning outline: Placement.Outline, filter: TemplateFilter?, after filters: [TemplateFilter], depth: Int,
+        in start: Context?
+    ) {
+        allowsApostrophes = filter == .shell && !outline.starts(with: "#!".utf8)
+        isScript = filter != .shell || start != nil || Self.hasShellShebang(outline)
+        self.filter = filter
         previousFilters = filters
         self.depth = depth
         text = outline
@@ -114,12 +124,13 @@ struct ShellScanner {
     private func scanNested(_ part: Placement.Outline, in start: Context? = nil) -> [Int: Placement] {
         guard part.contains(Placement.marker) else { return [:] }
         guard depth < Self.depthMax else {
-            let placement = Placement.suspect(
+            let placement = Placement.fragile(
                 reason: "is nested too deeply to be checked; move it to a separate script",
                 forbidden: ShellSyntax.unquoted)
             return Dictionary(uniqueKeysWithValues: part.markers.map { ($0, placement) })
         }
-        return ShellScanner(scanning: part, after: previousFilters, depth: depth + 1, in: start).placements
+        return ShellScanner(scanning: part, filter: filter, after: previousFilters, depth: depth + 1, in: start)
+            .placements
     }
 
     /// Consumes the start of the line if it has strings of another format, such as YAML.
@@ -150,19 +161,24 @@ struct ShellScanner {
 
     /// Forbids what either reader interprets. The inner reader's advice comes first.
     private static func nest(_ inner: Placement?, in outer: Placement) -> Placement {
-        if let inner, case .suspect = inner { return inner.alsoForbidding(outer.forbidden) }
-        return outer.alsoForbidding(inner?.forbidden ?? [])
+        switch inner {
+        case .fragile, .unescaped: inner?.alsoForbidding(outer.forbidden) ?? outer
+        default: outer.alsoForbidding(inner?.forbidden ?? [])
+        }
     }
 
     private mutating func read(_ byte: UInt8, in context: Context) {
         if case .commands = context { followWords(byte) }
         if byte == Placement.marker {
-            let placement = placement(in: context)
+            let placement = filter == .shell ? placement(in: context) : unescapedPlacement(in: context)
             placements[rest.startIndex - 1] = placement
         }
         if words.isInScript { followScript(byte, in: context) }
         if byte == "\\", context != .singleQuotes {
-            if rest.first == Placement.marker { placements[rest.startIndex] = .afterBackslash }
+            if rest.first == Placement.marker {
+                guard filter == .shell else { return }
+                placements[rest.startIndex] = .afterBackslash
+            }
             if !rest.starts(with: "\n") { isAtWordStart = false }
             rest = rest.dropFirst()
             return
@@ -224,17 +240,23 @@ struct ShellScanner {
     private func scanScript() -> ShellScanner? {
         guard words.isInScript, depth < Self.depthMax else { return nil }
         let script = Array("#!/bin/sh\n".utf8) + words.script + [Placement.marker]
-        return ShellScanner(scanning: script[...], after: previousFilters.dropLast(), depth: depth + 1, in: nil)
+        return ShellScanner(
+            scanning: script[...], filter: filter, after: previousFilters.dropLast(), depth: depth + 1, in: nil)
+    }
+
+    private func unescapedPlacement(in context: Context) -> Placement? {
+        let place = ShellPlace(
+            text: text, index: rest.startIndex - 1, filter: filter, isInAssignment: words.isInAssignment)
+        if place.endsLineWithCRLF, context != .hereDocument { return Self.beforeCRLF }
+        let outer = place.placement(in: context)
+        guard let script = scanScript(), let inner = script.placements[script.text.endIndex - 1] else { return outer }
+        return ShellPlace.placement(words.scriptAdvice, inner.forbidden + (outer?.forbidden ?? []))
     }
 
     private mutating func placement(in context: Context) -> Placement? {
         switch context {
         case .commands, .expansion(isQuoted: false, takesWord: true):
-            guard !rest.starts(with: "\r") else {
-                return .invalid(
-                    reason:
-                        "ends a line with CRLF, and a shell would add the CR to the value; save the template with LF")
-            }
+            guard !rest.starts(with: "\r") else { return Self.beforeCRLF }
             if previousFilters.last == .shell, let script = scanScript() {
                 return script.placements[script.text.endIndex - 1]
             }
@@ -245,14 +267,14 @@ struct ShellScanner {
             return insideQuotes("'", forbidden: words.unquotedSyntax + ["$'"] + scriptSyntax)
         case .doubleQuotes(let isInInnerQuotes):
             return insideQuotes(
-                "\"", forbidden: isInInnerQuotes ? words.unquotedSyntax + ["$'"] : ShellSyntax.inDoubleQuotes)
+                "\"", forbidden: isInInnerQuotes ? words.unquotedSyntax + ["$'"] : inDoubleQuotes)
         case .expansion(isQuoted: true, _):
-            return .suspect(
-                reason: "is inside a quoted ${...}, where a shell could run the value; "
+            return .fragile(
+                reason: "is inside a quoted ${...}, where its quotes stay, and a shell could run the value; "
                     + #"assign it to a variable: A={{secret:NAME|shell}}; app "${B:-$A}""#,
-                forbidden: ShellSyntax.inDoubleQuotes + ["}"])
+                forbidden: inDoubleQuotes + ["}"])
         case .hereDocument:
-            return .suspect(
+            return .fragile(
                 reason: "cannot protect a value in a here-document, where a shell could run it; "
                     + "if the text is a script, quote the delimiter, like <<'EOF', "
                     + "or else assign A={{secret:NAME|shell}} above it and write ${A}",
@@ -261,14 +283,20 @@ struct ShellScanner {
         }
     }
 
+    /// Inside double quotes, the filter's quotes reach the program, unless that is a shell which removes them.
+    private var inDoubleQuotes: [String] {
+        let isReadAgain = wordLists.contains { $0.isInScript || $0.hasSecondShell }
+        return ShellSyntax.inDoubleQuotes + (isReadAgain ? [] : [Placement.everyValue])
+    }
+
     private func insideQuotes(_ quote: String, forbidden: [String]) -> Placement {
         let advice =
             words.isInScript
             ? words.scriptAdvice
             : "close the quotes around it, like \(quote)a \(quote){{secret:NAME|shell}}\(quote) b\(quote), "
-                + "with |shell|shell in a command for ssh or su"
+                + "with |shell|shell if a second shell reads it, as with ssh or su"
         let tomlAdvice = #"; in TOML, write key = "app {{secret:NAME|shell|json-unquoted}}", with spaces around ="#
-        return .suspect(
+        return .fragile(
             reason: "adds the quotes itself; inside other quotes, they may reach the program, "
                 + "and a shell could run the value; " + advice
                 + (!isScript && words.isInAssignment ? tomlAdvice : ""),
@@ -340,8 +368,8 @@ struct ShellScanner {
             // Double quotes around the expansion do not apply to a pattern or its replacement.
             let takesPattern = afterName.count < rest.count && afterName.first?.isOne(of: "#%/") == true
             contexts.append(.expansion(isQuoted: isQuoted && !takesPattern, takesWord: takesWord == true))
-        case "$" where !isQuoted && rest.first == Placement.marker:
-            placements[rest.startIndex] = .suspect(
+        case "$" where filter == .shell && !isQuoted && rest.first == Placement.marker:
+            placements[rest.startIndex] = .fragile(
                 reason: "follows a $, which can change the value; write \\$", forbidden: ["\\"])
             rest.removeFirst()
         default: break
@@ -355,13 +383,19 @@ struct ShellScanner {
         rest = rest.dropFirst()
         // The scan does not follow escaped quotes and backticks, inside which a value may expand.
         let hasEscapedQuotes = body.contains("\\`".utf8) || (isQuoted && body.contains("\\\"".utf8))
-        let outer = Placement.suspect(
+        let outer = Placement.fragile(
             reason: "cannot protect a value inside backticks; use $(...)",
             forbidden: hasEscapedQuotes
                 ? ShellSyntax.inDoubleQuotes : ShellSyntax.inBackticks + (isQuoted ? ["\\\""] : []))
         let inner = scanNested(body)
-        for index in body.markers { placements[index] = Self.nest(inner[index], in: outer) }
-        placements.merge(Placement.escapedMarkers(in: body)) { $1 }
+        for index in body.markers {
+            placements[index] =
+                filter == .shell
+                ? Self.nest(inner[index], in: outer)
+                : ShellPlace.placement(
+                    "use $(...) for the backticks, and |shell", outer.forbidden + (inner[index]?.forbidden ?? []))
+        }
+        if filter == .shell { placements.merge(Placement.escapedMarkers(in: body)) { $1 } }
     }
 
     private mutating func openParenthesis(_ innerWords: ShellWords) {
@@ -408,13 +442,13 @@ struct ShellScanner {
             return byte != "\n" && (quote != nil || !byte.isOne(of: " \t;&|()<>"))
         }
         rest = rest[word.endIndex...]
-        place(.suspect(reason: "seems to be the delimiter of a here-document"), in: word)
+        if filter == .shell { place(.fragile(reason: "seems to be the delimiter of a here-document"), in: word) }
         let delimiter = Array(word.filter { !$0.isOne(of: "'\"\\") })
         if !word.isEmpty {
             pendingDocuments.append(
                 HereDocument(
                     delimiter: delimiter, isQuoted: delimiter.count < word.count, stripsTabs: stripsTabs,
-                    isConfig: isConfig))
+                    isConfig: isConfig, isScript: words.runsInput))
         }
     }
 
@@ -442,12 +476,17 @@ struct ShellScanner {
         var terminators = ["\n\(delimiter)\n"]
         if isEmbedded { terminators.append(document.isConfig ? " \(delimiter)\n" : "\n") }
         if document.stripsTabs { terminators.append("\n\t") }
+        if filter != .shell {
+            let (start, end) = (Placement.start, Placement.end)
+            terminators += ["\(start)\(delimiter)\n", "\n\(delimiter)\(end)", start + delimiter + end]
+        }
         // A line continuation could join two halves of the delimiter.
         if isExpanded { terminators.append(ShellSyntax.lineContinuation) }
         let outer = Placement.forbids(
             terminators, reason: "has a line that would end the here-document, or lose its tabs there; use |base64")
         let expanded = isExpanded ? scanNested(body, in: .hereDocument) : [:]
-        let inner = scanNested(body)
+        let isCommands = filter == .shell || document.isScript || Self.hasShellShebang(body)
+        let inner = isCommands ? scanNested(body) : filter == nil ? ConfigLine.scanUnfiltered(body) : [:]
         for index in body.markers {
             if isExpanded {
                 placements[index] =
@@ -463,11 +502,6 @@ struct ShellScanner {
     }
 }
 
-extension Placement.Outline {
-    /// The indices of the placeholders.
-    fileprivate var markers: [Int] { indices.filter { self[$0] == Placement.marker } }
-}
-
 extension UInt8 {
-    fileprivate var endsShellWord: Bool { isOne(of: " \t\n;&|()<>") }
+    var endsShellWord: Bool { isOne(of: " \t\n;&|()<>") }
 }

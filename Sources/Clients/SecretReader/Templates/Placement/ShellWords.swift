@@ -12,7 +12,7 @@ struct ShellWords {
         case array
     }
 
-    static let arithmetic = Placement.suspect(
+    static let arithmetic = Placement.fragile(
         reason: "cannot protect a value that a shell evaluates as arithmetic; "
             + "write [ {{secret:NAME|shell}} -eq 1 ] or $(expr {{secret:NAME|shell}} + 1)",
         forbidden: ShellSyntax.substitutions)
@@ -35,6 +35,11 @@ struct ShellWords {
     /// Whether the current word is a placeholder that holds the script itself, as in `sh -c VALUE`.
     private var isWholeScript = false
 
+    /// Whether the command has `ssh` or `su`, which give their arguments to a second shell.
+    private(set) var hasSecondShell = false
+
+    /// Whether the command so far is a shell without a script, which therefore runs its input.
+    var runsInput: Bool { state == .shellOptions }
     var isInArray: Bool { state == .array }
     var isInScript: Bool { !isInRedirection && (state == .script || state == .eval) }
     private var isInTest: Bool { [.test, .beforeOperand, .operand].contains(state) }
@@ -58,6 +63,7 @@ struct ShellWords {
 
     mutating func endCommand() {
         if !isInTest, !isInArray { state = .commandStart }
+        hasSecondShell = false
     }
 
     /// - Parameter bytes: The word, up to its first blank or operator.
@@ -72,6 +78,7 @@ struct ShellWords {
             state = .beforeOperand
             return markers
         }
+        if ["ssh", "su"].contains(word.split(separator: "/").last) { hasSecondShell = true }
         let isAssignment = bytes.drop { $0.isWordCharacter }.starts(with: "=")
         isInAssignment = isAssignment && (state == .commandStart || previousWord == "eval")
         isInRedirection = isRedirection
@@ -87,7 +94,7 @@ struct ShellWords {
         markers.append(index)
         return switch state {
         case _ where isInScript:
-            .suspect(
+            .fragile(
                 reason: "cannot protect a value that \(isInTrap ? "trap" : "eval or sh -c") reads a second time; "
                     + scriptAdvice,
                 forbidden: isWholeScript ? [] : scriptSyntax)

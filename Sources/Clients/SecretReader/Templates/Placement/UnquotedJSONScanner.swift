@@ -1,17 +1,10 @@
 /// Finds the placeholders with `json-unquoted` that stand outside double quotes, where no reader undoes its escapes.
 enum UnquotedJSONScanner {
-    private static let reason = "adds no quotes, but seems to stand outside double quotes; add them, or use |json"
-    /// What a shell interprets in an unquoted word, besides expansions.
-    private static let shellSyntax = [" ", "'", ";", "&", "|", "<", ">", "(", ")"]
+    private static let placement = Placement.fragile(
+        reason: "adds no quotes, and stands outside double quotes; add them, or use |json", forbidden: ["\\"])
 
     static func scan(_ outline: Placement.Outline) -> [Int: Placement] {
-        var placements = ShellScanner.forbidExpansions(in: outline)
-        for index in unquotedMarkers(in: outline) {
-            var forbidden: [String] = []
-            if case .forbids(let expansions, _) = placements[index] { forbidden = expansions + shellSyntax }
-            placements[index] = .suspect(reason: reason, forbidden: forbidden)
-        }
-        return placements
+        Dictionary(uniqueKeysWithValues: unquotedMarkers(in: outline).map { ($0, placement) })
     }
 
     /// A quote that an earlier line left open may be a stray one, or start a string of several lines. So a marker counts

@@ -1,9 +1,9 @@
 /// Finds the placeholders where an XML parser does not decode character references exactly once.
 enum XMLScanner {
     static func scan(_ outline: Placement.Outline) -> [Int: Placement] {
-        let suspect = Placement.suspect(
-            reason: "works only in an element's text and in a quoted attribute; move the placeholder there, "
-                + "and remove any CDATA around it")
+        let reason =
+            "works only in an element's text and in a quoted attribute; move the placeholder there, "
+            + "and remove any CDATA around it"
         var placements: [Int: Placement] = [:]
         var rest = outline
         while let start = rest.firstIndex(of: UInt8(ascii: "<")) {
@@ -15,7 +15,9 @@ enum XMLScanner {
             var quote: UInt8?
             while quote != nil || !rest.starts(with: end), let byte = rest.popFirst() {
                 if byte == Placement.marker, !isComment, !isElement || quote == nil {
-                    placements[rest.startIndex - 1] = suspect
+                    let isAttribute = isElement && outline[rest.startIndex - 2] == "="
+                    placements[rest.startIndex - 1] = .fragile(
+                        reason: reason, forbidden: [isAttribute ? Placement.everyValue : "&"])
                 } else if byte == quote {
                     quote = nil
                 } else if section == nil, quote == nil, byte.isOne(of: "\"'") {

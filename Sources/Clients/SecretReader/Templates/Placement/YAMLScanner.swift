@@ -17,6 +17,8 @@ struct YAMLScanner {
     /// Whether a key or a list item has shown that the file is YAML.
     private var hasStructure = false
     private var placements: [Int: Placement] = [:]
+    /// The misplaced placeholders in lines that may have another format, like `key = VALUE` in a block scalar.
+    private var markersInOtherFormat: [Int] = []
 
     static func scan(_ outline: Placement.Outline) -> [Int: Placement] {
         var scanner = YAMLScanner()
@@ -24,7 +26,12 @@ struct YAMLScanner {
             scanner.read(line)
         }
         // The filter writes a JSON string, which also suits formats like TOML.
-        return scanner.hasStructure ? scanner.placements : JSONStringScanner.scan(outline)
+        let jsonPlacements = JSONStringScanner.scan(outline)
+        guard scanner.hasStructure else { return jsonPlacements }
+        for index in scanner.markersInOtherFormat {
+            scanner.placements[index] = jsonPlacements[index] ?? .maybeInsideLongerValue
+        }
+        return scanner.placements
     }
 
     /// Whether the line ends with an indicator like `|` or `>-`, after which the indented lines are one text.
@@ -55,6 +62,7 @@ struct YAMLScanner {
             rest = rest.dropFirst(3)
             continuesValue = false
         }
+        var hasIndicator = false
         while let byte = rest.popFirst() {
             let index = rest.startIndex - 1
             if case .quotedScalar(let quote) = state {
@@ -66,9 +74,12 @@ struct YAMLScanner {
                 hasStructure = hasStructure || byte.isOne(of: ":-")
                 state = byte.isOne(of: "]}") ? .afterNode : .beforeNode
                 continuesValue = false
+                hasIndicator = true
             } else if byte == Placement.marker {
                 let isWholeNode = state == .beforeNode && endsNode(before: rest, mustBeKey: continuesValue)
                 placements[index] = isWholeNode ? nil : .insideLongerValue
+                let isAfterText = index > line.startIndex + indent
+                if !isWholeNode, isAfterText, !hasIndicator || blockIndent != nil { markersInOtherFormat.append(index) }
                 state = .plainScalar
             } else if state == .beforeNode, byte.isOne(of: "!&") {
                 rest = rest.drop { !$0.isBlank && $0 != Placement.marker }
