@@ -16,7 +16,7 @@ package struct RenderCommand: AsyncParsableCommand {
             A placeholder is {{secret:NAME}}, {{secret:NAME#member}}, or {{ssm:NAME}} for a parameter. A filter keeps any value one value: \
             {{secret:prod/shop/db#password|json}}, and likewise json-unquoted, yaml, xml, properties, url, shell and base64. CloudFormation's {{resolve:secretsmanager:...}}, \
             {{resolve:ssm:...}} and {{resolve:ssm-secure:...}} work too. Nothing is written unless every placeholder can be filled, with a value that \
-            does not break the JSON, URL or shell script around it. The filter raw inserts a value that is stored escaped. To keep \
+            does not break the JSON, YAML, URL or shell script around it. The filter raw inserts a value that is stored escaped. To keep \
             the file up to date, use 'conclave agent --template'.
 
             Example:

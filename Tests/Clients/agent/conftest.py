@@ -68,11 +68,11 @@ def secret_names() -> dict[str, str]:
 def render_values(start_agent, node: Node, make_secret, values: list[str], secret_names: dict, tmp_path: Path):
     """Returns `render_values(*texts)`, which gives for each text its results by value, without the refused values.
 
-    VALUE stands for a placeholder with `filters`, and the test's module defines the fixture `values`. One agent renders
-    them all, since `conclave render` stops at the first refusal.
+    VALUE stands for a placeholder with `filters`, the results' names end with `extension`, and the test's module defines
+    the fixture `values`. One agent renders them all, since `conclave render` stops at the first refusal.
     """
 
-    def render(*texts: str, filters: str = "") -> list[dict[str, str]]:
+    def render(*texts: str, filters: str = "", extension: str = ".out") -> list[dict[str, str]]:
         # Whole secrets, since the agent holds back every file with a member of a secret if one is refused.
         for value in set(values) - set(secret_names):
             secret_names[value] = make_secret(value)
@@ -80,7 +80,7 @@ def render_values(start_agent, node: Node, make_secret, values: list[str], secre
         for text in texts:
             template = text.replace("VALUE", f"{{{{secret:NAME{filters}}}}}")
             for value in values:
-                path = outputs[text, value] = tmp_path / f"{len(outputs)}.out"
+                path = outputs[text, value] = tmp_path / f"{len(outputs)}{extension}"
                 path.with_suffix(".in").write_bytes(fill_template(template, secret_names[value]))
         options = [f"--template={path.with_suffix('.in')}={path}" for path in outputs.values()]
         agent = start_agent(node.client_environment(), *options)

@@ -1,4 +1,4 @@
-"""Without a filter, a value in JSON, a URL or a shell script reads back or is refused. Real parsers are the judges."""
+"""Without a filter, a value in a known format reads back or is refused. Real parsers are the judges."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import random
 import string
 import subprocess
 from urllib.parse import parse_qs, quote, unquote, urlsplit
+from xml.etree import ElementTree
 
 import pytest
 import yaml
@@ -96,6 +97,70 @@ def test_value_reads_back_or_is_refused_and_its_filter_takes_every_value(render_
     assert all(list(results) == VALUES for results in filtered)
     for results in (unfiltered, *filtered):
         assert {value: read(result) for value, result in results.items()} == {value: value for value in results}
+
+
+def yaml_text(text):
+    """The value of the key `a`. Only the template's author knows whether a number or a boolean is meant as one."""
+    document = yaml.load(text, yaml.BaseLoader)
+    assert document.pop("b") == "1"
+    return document.pop("a")
+
+
+def yaml_item(text):
+    (item,) = yaml_text(text)
+    return item
+
+
+def property_value(text):
+    """Without a backslash, a property is the rest of its line."""
+    first, last = text.replace("\r", "\n").split("\n", 1)
+    assert last.strip() == "b=1" and "\\" not in first
+    return first.removeprefix("a=").lstrip(" \t")
+
+
+# The result's extension, a template, and how a program reads the value from the result.
+NAMED_PLACES = {
+    "YAML value": (".yaml", "a: VALUE\nb: 1\n", yaml_text),
+    "part of a YAML value": (".yml", "a: x VALUE y\r\nb: 1\r\n", lambda text: yaml_text(text)[2:-2]),
+    "YAML list": (".yaml", "a:\n- VALUE # one\nb: 1\n", yaml_item),
+    "YAML list in brackets": (".yaml", "a: [VALUE]\nb: 1\n", yaml_item),
+    "YAML in single quotes": (".yaml", "a: 'VALUE'\nb: 1\n", yaml_text),
+    "YAML block": (".yaml", "a: |-\n  x=VALUE\nb: 1\n", lambda text: yaml_text(text)[2:]),
+    "property": (".properties", "a=VALUE\nb=1\n", property_value),
+    "XML text": (".xml", "<a><b>VALUE</b></a>", lambda text: ElementTree.fromstring(text).findtext("b")),
+}
+
+
+@pytest.mark.parametrize("place", long_cases(*NAMED_PLACES))
+def test_value_reads_back_or_is_refused_in_the_format_of_the_files_name(render_values, place):
+    extension, text, read = NAMED_PLACES[place]
+    (results,) = render_values(text, extension=extension)
+    assert set(HARMLESS) - {"a=b,c!"} <= set(results) < set(VALUES)
+
+    def lines(value):
+        return value.rstrip("\r\n").replace("\r", "\n")
+
+    assert {value: lines(read(result)) for value, result in results.items()} == {
+        value: lines(value) for value in results
+    }
+
+
+def test_yaml_takes_ordinary_values_and_its_refusals_lead_to_the_value(conclave, make_secret, tmp_path):
+    pem = "-----BEGIN KEY-----\nabc\n-----END KEY-----\n"
+    plain = {"port": 5432, "hosts": ["a", "b"], "url": "postgres://a:b@c/d?e=f#g", "odd": 'p@ss/w"rd#1'}
+    name = make_secret(plain | {"pem": pem, "entries": "x: 1\ny: 2", "cut": "ab #cd"})
+    template = tmp_path / "app.yaml.tpl"
+
+    def render(text, **expected):
+        template.write_bytes(fill_template(text, name))
+        return conclave("render", template, **expected)
+
+    text = "".join(f"{key}: {{{{secret:NAME#{key}}}}}\n" for key in plain) + "{{secret:NAME#entries}}\n"
+    assert yaml.safe_load(render(text).stdout) == plain | {"x": 1, "y": 2}
+    assert b"add |yaml" in render("a: {{secret:NAME#cut}}", status=1).stderr
+    assert b"|yaml}}" in render("a: |\n  {{secret:NAME#pem}}\n", status=1).stderr
+    text = "a: {{secret:NAME#cut|yaml}}\nb: {{secret:NAME#pem|yaml}}"
+    assert yaml.safe_load(render(text).stdout) == {"a": "ab #cd", "b": pem}
 
 
 def test_value_without_quotes_in_json_must_be_json(conclave, make_secret):

@@ -27,7 +27,12 @@ extension Template.Placeholder {
             case .jsonValue(let isKey) where !value.isJSON(mustBeString: isKey):
                 throw InvalidValue("would break the JSON, since it has no quotes; add |json; \(Self.rawAdvice)")
             case _ where !value.contains(anyOf: check.placement.forbidden): break
-            case .unescaped(let place, let advice, _):
+            case .unescaped(_, _, _, let tolerance) where tolerance.contains(.jsonContainer) && value.isJSONContainer:
+                break
+            case .unescaped(let place, let advice, let forbidden, let tolerance):
+                guard value.contains(anyOf: forbidden, ignoringLineEnd: tolerance.contains(.finalLineEnd)) else {
+                    break
+                }
                 throw InvalidValue("would break \(place); \(advice); \(Self.rawAdvice)")
             case .fragile(let reason, _):
                 let advice = "\(subject(of: check)) \(reason)"
@@ -48,7 +53,7 @@ extension Template.Placeholder {
         let start = "another value of '\(reference)' could break"
         for check in checks {
             switch check.placement {
-            case .unescaped(let place, let advice, _): return "\(start) \(place); \(advice); \(Self.rawAdvice)"
+            case .unescaped(let place, let advice, _, _): return "\(start) \(place); \(advice); \(Self.rawAdvice)"
             case .jsonValue: return "\(start) the JSON; add |json for a string, or |raw for a number or an object"
             case .fragile(let reason, _): return "\(subject(of: check)) \(reason)"
             case .forbids, .invalid: continue
@@ -64,8 +69,12 @@ extension Template.Placeholder {
 }
 
 extension SecretBytes {
-    fileprivate func contains(anyOf texts: [String]) -> Bool {
-        withUnsafeBytes { value in texts.contains { Self.matches(value[...], Array($0.utf8)[...]) } }
+    fileprivate func contains(anyOf texts: [String], ignoringLineEnd: Bool = false) -> Bool {
+        withUnsafeBytes { bytes in
+            var value = bytes[...]
+            while ignoringLineEnd, value.last?.isOne(of: "\r\n") == true { value = value.dropLast() }
+            return texts.contains { Self.matches(value, Array($0.utf8)[...]) }
+        }
     }
 
     private static func matches(_ value: Slice<UnsafeRawBufferPointer>, _ text: ArraySlice<UInt8>) -> Bool {
@@ -81,6 +90,10 @@ extension SecretBytes {
             rest = rest[range.upperBound...]
         }
         return true
+    }
+
+    fileprivate var isJSONContainer: Bool {
+        withUnsafeBytes { $0.first?.isOne(of: "[{") == true } && isJSON(mustBeString: false)
     }
 
     fileprivate func isJSON(mustBeString: Bool) -> Bool {

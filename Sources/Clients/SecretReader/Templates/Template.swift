@@ -28,7 +28,7 @@ package struct Template: Sendable {
     /// The whole text, if it has only white space and NUL bytes.
     package let blankText: [UInt8]?
 
-    /// - Parameter resultPath: The file that gets the result. Its name may show that the template is a shell script.
+    /// - Parameter resultPath: The file that gets the result. Its name may show the template's format.
     package init(path: String, resultPath: String? = nil) throws(CommandFailure) {
         try self.init(try TextFile.read(path), path: path, resultPath: resultPath)
     }
@@ -39,7 +39,9 @@ package struct Template: Sendable {
         blankText = text.utf8.allSatisfy { $0.isWhitespace || $0 == 0 } ? Array(text.utf8) : nil
         self.path = path
         var parser = TemplateParser(text, fixedLine: line)
-        do throws(InvalidValue) { parts = try parser.parts(paths: [path, resultPath ?? path]) } catch {
+        // One value in a file does not have that file's format.
+        let paths = line == nil ? [resultPath ?? path, path] : []
+        do throws(InvalidValue) { parts = try parser.parts(paths: paths) } catch {
             throw CommandFailure("line \(parser.line) of '\(path)': \(error.reason)")
         }
         var seen: Set<String> = []

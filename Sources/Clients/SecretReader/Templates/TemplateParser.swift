@@ -20,7 +20,7 @@ struct TemplateParser {
         countsLines = fixedLine == nil
     }
 
-    /// - Parameter paths: The template's and its result's.
+    /// - Parameter paths: The result's and the template's.
     mutating func parts(paths: [String]) throws(InvalidValue) -> [Template.Part] {
         try addingChecks(to: try split(), paths: paths)
     }

@@ -14,13 +14,23 @@ enum Placement: Sendable {
     /// - Parameter forbidden: Syntax that would take effect here. A value that contains it is refused.
     case fragile(reason: String, forbidden: [String] = [])
     /// The value is not escaped for this place, such as "the URL", so it must not contain one of these texts.
-    case unescaped(in: String, advice: String, forbidden: [String])
+    case unescaped(in: String, advice: String, forbidden: [String], tolerates: Tolerance = [])
     /// The value stands in JSON without quotes, so it must be JSON itself.
     case jsonValue(isKey: Bool)
     /// The position is right, but the value must not contain one of these texts, which would end its surroundings.
     ///
     /// - Parameter reason: Completes a sentence that starts with the value.
     case forbids([String], reason: String)
+
+    /// What an unescaped value may be or have, in spite of the forbidden texts.
+    struct Tolerance: OptionSet {
+        let rawValue: UInt8
+
+        /// The placeholder ends its line, so a line end there changes nothing.
+        static let finalLineEnd = Tolerance(rawValue: 1)
+        /// A list or an object in JSON is meant as syntax here.
+        static let jsonContainer = Tolerance(rawValue: 2)
+    }
 
     /// A template in which each placeholder is replaced by the byte ``marker``.
     typealias Outline = ArraySlice<UInt8>
@@ -50,14 +60,15 @@ enum Placement: Sendable {
     var forbidden: [String] {
         switch self {
         case .invalid, .jsonValue: []
-        case .fragile(_, let texts), .forbids(let texts, _), .unescaped(_, _, let texts): texts
+        case .fragile(_, let texts), .forbids(let texts, _), .unescaped(_, _, let texts, _): texts
         }
     }
 
     func alsoForbidding(_ texts: [String]) -> Placement {
         switch self {
         case .invalid, .jsonValue: self
-        case .unescaped(let place, let advice, _): .unescaped(in: place, advice: advice, forbidden: forbidden + texts)
+        case .unescaped(let place, let advice, _, let tolerance):
+            .unescaped(in: place, advice: advice, forbidden: forbidden + texts, tolerates: tolerance)
         case .fragile(let reason, _): .fragile(reason: reason, forbidden: forbidden + texts)
         case .forbids(_, let reason): .forbids(forbidden + texts, reason: reason)
         }

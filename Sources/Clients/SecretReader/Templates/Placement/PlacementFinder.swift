@@ -3,7 +3,8 @@ internal import CommandLine
 /// Decides what each placeholder's value is checked for, by asking the scanners that apply to its filters.
 struct PlacementFinder {
     private let outline: Placement.Outline
-    private let isScript: Bool
+    private let format: NamedFormat?
+    private lazy var inFormat = format?.scanUnfiltered(outline) ?? [:]
     private lazy var urls = URLScanner.scan(outline)
     private lazy var json = isScript ? nil : JSONDocumentScanner.scan(outline)
     private lazy var jsonMembers = JSONDocumentScanner.scanMembers(outline)
@@ -12,17 +13,16 @@ struct PlacementFinder {
     private var placementsByFilters: [[TemplateFilter]: [Int: Placement]] = [:]
     private var stringPlacementsByFilters: [[TemplateFilter]: [Int: Placement]] = [:]
 
-    /// - Parameter paths: The template's and its result's, either of which may be named like a shell script.
+    private var isScript: Bool { format == .script }
+
+    /// - Parameter paths: The result's and the template's. The first whose name shows a format decides, unless the text
+    ///   has a `#!` line.
     init(_ outline: Placement.Outline, paths: [String]) {
         self.outline = outline
-        isScript =
-            outline.starts(with: "#!".utf8)
-            ? ShellScanner.hasShellShebang(outline) : paths.contains(where: Self.isScript)
-    }
-
-    private static func isScript(path: String) -> Bool {
-        ["", ".template", ".tmpl", ".tpl", ".in"].contains {
-            path.hasSuffix(".sh" + $0) || path.hasSuffix(".bash" + $0)
+        if outline.starts(with: "#!".utf8) {
+            format = ShellScanner.hasShellShebang(outline) ? .script : nil
+        } else {
+            format = paths.compactMap(NamedFormat.init).first
         }
     }
 
@@ -66,7 +66,8 @@ struct PlacementFinder {
         if shellByFilter[filter] == nil {
             shellByFilter[filter] = ShellScanner.scanUnescaped(outline, filter: filter, isScript: isScript)
         }
-        return [shellByFilter[filter]?[index], filter == nil && !isScript ? strings[index] : nil].compactMap { $0 }
+        let unfiltered = filter == nil && !isScript ? [strings[index], inFormat[index]] : []
+        return ([shellByFilter[filter]?[index]] + unfiltered).compactMap { $0 }
     }
 
     /// The last filter decides, since its output is what the program reads. If it only escapes the output of `shell`

@@ -27,4 +27,14 @@ enum XMLScanner {
         }
         return placements
     }
+
+    /// Finds the placeholders in an element's text, supposing that they have no filter. One that is a whole line may
+    /// hold elements.
+    static func scanUnfiltered(_ outline: Placement.Outline) -> [Int: Placement] {
+        let outsideText = scan(outline)
+        let lines = outline.split { $0 == "\n" }.filter { $0.count { !$0.isWhitespace } > 1 }
+        let placement = Placement.unescaped(in: "the XML", advice: "add |xml", forbidden: ["&", "<", "]]>"])
+        return Dictionary(
+            uniqueKeysWithValues: lines.flatMap(\.markers).filter { outsideText[$0] == nil }.map { ($0, placement) })
+    }
 }

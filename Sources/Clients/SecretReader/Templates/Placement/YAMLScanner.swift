@@ -19,12 +19,20 @@ struct YAMLScanner {
     private var placements: [Int: Placement] = [:]
     /// The misplaced placeholders in lines that may have another format, like `key = VALUE` in a block scalar.
     private var markersInOtherFormat: [Int] = []
+    private var unfiltered: [Int: Placement] = [:]
+
+    private init(_ outline: Placement.Outline) {
+        for line in outline.split(whereSeparator: { $0.isOne(of: "\r\n") }) where !line.allSatisfy(\.isBlank) {
+            read(line)
+        }
+    }
+
+    /// Finds the placeholders that some value would break, supposing that they have no filter. Outside a block scalar,
+    /// one that is a whole line may hold entries.
+    static func scanUnfiltered(_ outline: Placement.Outline) -> [Int: Placement] { YAMLScanner(outline).unfiltered }
 
     static func scan(_ outline: Placement.Outline) -> [Int: Placement] {
-        var scanner = YAMLScanner()
-        for line in outline.split(whereSeparator: { $0.isOne(of: "\r\n") }) where !line.allSatisfy(\.isBlank) {
-            scanner.read(line)
-        }
+        var scanner = YAMLScanner(outline)
         // The filter writes a JSON string, which also suits formats like TOML.
         let jsonPlacements = JSONStringScanner.scan(outline)
         guard scanner.hasStructure else { return jsonPlacements }
@@ -55,6 +63,9 @@ struct YAMLScanner {
             blockIndent = indent
         }
         isFirstLineOfBlock = false
+        if blockIndent != nil {
+            for index in rest.markers { unfiltered[index] = Self.inBlock(before: line[(index + 1)...]) }
+        }
         // After a complete value, a line either starts with a key or an item, or continues that value.
         var continuesValue = flowDepth == 0 && (state == .plainScalar || state == .afterNode)
         if continuesValue { state = .beforeNode }
@@ -79,6 +90,9 @@ struct YAMLScanner {
                 let isWholeNode = state == .beforeNode && endsNode(before: rest, mustBeKey: continuesValue)
                 placements[index] = isWholeNode ? nil : .insideLongerValue
                 let isAfterText = index > line.startIndex + indent
+                if blockIndent == nil, isAfterText || flowDepth > 0 || !rest.allSatisfy(\.isBlank) {
+                    unfiltered[index] = inPlainScalar(after: line[..<index].last, before: rest)
+                }
                 if !isWholeNode, isAfterText, !hasIndicator || blockIndent != nil { markersInOtherFormat.append(index) }
                 state = .plainScalar
             } else if state == .beforeNode, byte.isOne(of: "!&") {
@@ -98,6 +112,10 @@ struct YAMLScanner {
     private mutating func readQuoted(_ byte: UInt8, quote: UInt8, _ rest: inout Placement.Outline) {
         if byte == Placement.marker {
             placements[rest.startIndex - 1] = .insideQuotes
+            guard blockIndent == nil else { return }
+            unfiltered[rest.startIndex - 1] = .unescaped(
+                in: "the YAML", advice: Self.partAdvice,
+                forbidden: Self.lineBreaks + (quote == "'" ? ["'"] : ["\"", "\\"]))
         } else if quote == "'" ? byte == "'" && rest.starts(with: "'") : byte == "\\" && rest.first != Placement.marker
         {
             rest = rest.dropFirst()
@@ -121,5 +139,41 @@ struct YAMLScanner {
         if following.starts(with: ":") { return flowDepth > 0 || following.dropFirst().first?.isBlank != false }
         guard let next = following.first else { return !mustBeKey }
         return !mustBeKey && (next == "#" ? following.count < rest.count : flowDepth > 0 && next.isOne(of: ",]}"))
+    }
+}
+
+// MARK: Values without a filter
+
+extension YAMLScanner {
+    /// With the other characters that YAML cannot hold as they are.
+    private static let lineBreaks =
+        Placement.controlCharacters.filter { $0 != "\t" } + ["\u{7F}", "\u{85}", "\u{2028}", "\u{2029}"]
+    private static let partAdvice = "put the whole text in double quotes, and add |json-unquoted"
+
+    /// The value's further lines would lack the block's indentation.
+    private static func inBlock(before rest: Placement.Outline) -> Placement {
+        .unescaped(
+            in: "the YAML, since its further lines are not indented",
+            advice: "replace the block with 'key: {{secret:NAME|yaml}}', or \(partAdvice)", forbidden: lineBreaks,
+            tolerates: rest.isEmpty ? .finalLineEnd : [])
+    }
+
+    private func inPlainScalar(after previous: UInt8?, before rest: Placement.Outline) -> Placement {
+        let (start, end) = (Placement.start, Placement.end)
+        let (startsNode, isLast) = (state == .beforeNode, endsNode(before: rest, mustBeKey: false))
+        var forbidden = Self.lineBreaks + [" #", ": ", "\t"]
+        if flowDepth > 0 { forbidden += ",[]{}?".map(String.init) + [start + ":"] }
+        if previous?.isBlank == true { forbidden.append(start + "#") }
+        if startsNode {
+            forbidden += ("[]{},&*!|>'\"%@`# ".map(String.init) + ["- ", "? "]).map { start + $0 }
+            if isLast { forbidden += ["-", "?", "~"].map { start + $0 + end } }
+        }
+        if isLast { forbidden.append(" " + end) }
+        if isLast || rest.first?.isBlank == true { forbidden.append(":" + end) }
+        var tolerance: Placement.Tolerance = rest.isEmpty ? .finalLineEnd : []
+        if startsNode, isLast { tolerance.insert(.jsonContainer) }
+        return .unescaped(
+            in: "the YAML", advice: startsNode && isLast ? "add |yaml" : Self.partAdvice, forbidden: forbidden,
+            tolerates: tolerance)
     }
 }
