@@ -44,7 +44,7 @@ def test_placeholders_are_refused_and_doubted_as_by_import(window):
 
 @LONG
 def test_references_are_doubted_as_by_import(window, node, name, tmp_path):
-    doubted = ["B=b\nA=$B", "B=b\nA='${B}'", "A=pg://app@$DB_HOST/shop", 'A="$HOME/bin"', "A=x,$PATH"]
+    doubted = ["B=b\nA=$B", "B=b\nA='${B}'", "A=pg://app@$DB_HOST/shop", 'A="$HOME/bin"', "A=x,$PATH", "A=h:$PORT"]
     ordinary = ["B=b\nA='$B'", "A='$DB_HOST'", "A=$2y$05$AB_CD", "A=pa$WORD", "A=a$DB_HOST", "A=$OUTSIDE", 'A=" b "']
     texts = doubted + ordinary
     for text, file, read in zip(texts, write_env_files(tmp_path, texts), window().load().page.evaluate(READ, texts)):

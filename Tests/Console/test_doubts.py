@@ -58,7 +58,7 @@ SIMILAR = """async keys => {
     const { newMemberCheck } = await import("/console/secrets/value-doubts.js");
     return keys.filter((key) => {
         const doubts = new Doubts();
-        newMemberCheck(["password", "KEY1", "url", "DB_HOST", "API_KEY"], doubts)(key, key, true);
+        newMemberCheck(["password", "KEY1", "url", "DB_HOST", "API_KEY", "HTTP_PROXY"], doubts)(key, key, true);
         return doubts.lines.length;
     });
 }"""
@@ -174,7 +174,7 @@ def test_typed_text_is_corrected_or_doubted_and_an_untouched_one_is_neither(wind
         else:
             assert verdict["typed"] == [CORRECTED.get(text, text), ""]
     typos = ["pasword", "passwrod", "passwort", "passwords", "Password", "db-host"]
-    assert page.evaluate(SIMILAR, [*typos, "KEY2", "uri", "DB_PORT", "APP_KEY", "old_password"]) == typos
+    assert page.evaluate(SIMILAR, [*typos, "KEY2", "uri", "DB_PORT", "APP_KEY", "HTTPS_PROXY", "old_password"]) == typos
 
 
 @LONG

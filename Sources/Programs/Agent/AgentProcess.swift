@@ -14,6 +14,12 @@ struct AgentProcess {
     func run() async throws {
         let level = initialConfiguration.agentSettings.logLevel
         let logger = Logger(label: "conclave.agent") { _ in JSONLogHandler(logLevel: level) }
+        let unknownNames = IgnoredSettings.unknownVariables(among: EnvironmentVariables.names)
+        if !unknownNames.isEmpty {
+            logger.warning(
+                "environment variables that are not settings are ignored",
+                metadata: ["variables": .array(unknownNames.map { .string($0) })])
+        }
         try initialConfiguration.checkPaths(logger: logger)
         // A single run writes all files or none.
         if isSingleRun, let unusable = initialConfiguration.agentSettings.unusableTemplates.first {

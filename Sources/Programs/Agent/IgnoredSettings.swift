@@ -8,6 +8,8 @@ internal import Encodings
 enum IgnoredSettings {
     private static let variablePrefix = EnvironmentVariables.name(of: "agent-")
     private static let flagsWithoutVariable = ["secret", "template", "once"]
+    /// A name that begins with one of these can only be meant as a setting.
+    private static let settingWords = ["refresh-", "reload-", "endpoint-"]
 
     static func refuseFlags(in source: ClientSettingsSource, settings: AgentSettings, isSingleRun: Bool)
         throws(CommandFailure)
@@ -29,15 +31,23 @@ enum IgnoredSettings {
         }
     }
 
-    /// Names that resemble no setting pass, since Kubernetes sets some for a Service named `conclave-agent`.
+    /// The variables with the agent's prefix that are no settings, except those that Kubernetes sets for a Service.
+    static func unknownVariables(among names: [String]) -> [String] {
+        ClientSettingsSource.unknownVariables(among: EnvironmentVariables.unknownNames(among: names, settings: []))
+    }
+
+    /// Names that resemble no setting pass, since a deployment may have its own, like `CONCLAVE_AGENT_VERSION`.
     static func refuseVariables(among names: [String]) throws(CommandFailure) {
         let settings = SettingNames.agent + ["config"] + SettingNames.aws + flagsWithoutVariable
-        for variable in ClientSettingsSource.unknownVariables(among: names) {
+        for variable in unknownVariables(among: names) {
             let typed = variable.dropFirst(variablePrefix.count).lowercased().replacing("_", with: "-")
-            guard let setting = Spelling.nearest(to: typed, among: settings).first,
-                Spelling.distance(typed, setting) <= 2
-            else { continue }
-            throw CommandFailure("\(variable) is no setting, and would be ignored; unset it, and give --\(setting)")
+            var meant = Spelling.nearest(to: typed, among: settings).filter { Spelling.distance(typed, $0) <= 2 }
+            if meant.isEmpty, let word = settingWords.first(where: (typed + "-").hasPrefix) {
+                meant = settings.filter { $0.hasPrefix(word) }
+            }
+            guard !meant.isEmpty else { continue }
+            let flags = meant.map { "--" + $0 }.joined(separator: " or ")
+            throw CommandFailure("\(variable) is no setting, and would be ignored; unset it, and give \(flags)")
         }
     }
 }

@@ -11,6 +11,8 @@ struct MemberChange {
     private static let pathBytesMax = 128
     /// Shorter names and words are one edit apart by chance.
     private static let typoBytesMin = 4
+    /// With an `s`, these name their TLS form, so `HTTPS_PROXY` is no typo of `HTTP_PROXY`.
+    private static let protocols = ["http", "ldap", "amqp", "imap", "smtp", "mqtt", "grpc"]
 
     let value: JSONValue
     private let oldValue: JSONValue?
@@ -91,8 +93,12 @@ struct MemberChange {
         // API_KEY and APP_KEY differ only in a short word.
         let (typedWords, words) = (Self.words(of: typedPath), Self.words(of: path))
         return typedWords.count != words.count
-            || zip(typedWords, words).contains { $0 != $1 && max($0.utf8.count, $1.utf8.count) >= typoBytesMin }
+            || zip(typedWords, words).contains {
+                withoutTLS($0) != withoutTLS($1) && max($0.utf8.count, $1.utf8.count) >= typoBytesMin
+            }
     }
+
+    private static func withoutTLS(_ word: String) -> String { protocols.first { $0 + "s" == word } ?? word }
 
     /// Splits at punctuation, and before a capital letter that follows a small one.
     private static func words(of path: String) -> [String] {

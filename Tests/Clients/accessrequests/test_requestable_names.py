@@ -219,3 +219,5 @@ def test_commands_show_the_names_and_warn_of_a_misspelled_request(node, provider
 
     partial = person.run("run", "--prefix", f"{scene.folder}/", "--", "true")
     assert partial.returncode == 0 and f"such as '{scene.api}', are left out" in partial.stderr
+    export = person.run("secret", "export", f"{scene.folder}/")
+    assert (export.returncode, export.stdout) == (1, "") and "conclave access request" in export.stderr, export.stderr

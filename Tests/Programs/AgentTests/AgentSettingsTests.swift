@@ -172,7 +172,11 @@ struct AgentSettingsTests {
         #expect(callable == [service])
     }
 
-    @Test("a misspelled variable is refused", arguments: ["LISTN", "ROLE_ARN", "RELOAD_COMAND", "ONCE"])
+    @Test(
+        "a misspelled variable is refused",
+        arguments: [
+            "LISTN", "ROLE_ARN", "RELOAD_COMAND", "ONCE", "RELOAD_CMD", "REFRESH", "REFRESH_INTERVAL", "ENDPOINT",
+        ])
     func misspelledVariable(name: String) {
         #expect(throws: CommandFailure.self) { try IgnoredSettings.refuseVariables(among: ["CONCLAVE_AGENT_" + name]) }
     }
@@ -180,6 +184,13 @@ struct AgentSettingsTests {
     @Test("settings and unrelated variables pass", arguments: ["LISTEN", "CONFIG", "SERVICE_HOST", "PORT", "VERSION"])
     func otherVariable(name: String) throws {
         try IgnoredSettings.refuseVariables(among: ["CONCLAVE_AGENT_" + name, "CONCLAVE_DATA_DIR"])
+    }
+
+    @Test("an unrelated variable is logged, unless Kubernetes has set it for a Service")
+    func unknownVariables() {
+        let names = ["LISTEN", "SERVICE_HOST", "SERVICE_PORT_HTTP", "PORT", "PORT_80_TCP_ADDR", "TOKEN"]
+        let unknown = IgnoredSettings.unknownVariables(among: names.map { "CONCLAVE_AGENT_" + $0 } + ["HOME"])
+        #expect(unknown == ["CONCLAVE_AGENT_TOKEN"])
     }
 
     @Test("values in printed commands are shell-quoted")

@@ -47,6 +47,11 @@ struct MemberTests {
             try doubt(setting: path, in: #"{"DB_HOST":"","KEY1":"","a":"","smtp":{},"API_KEY":"","sqsUrl":""}"#) == nil)
     }
 
+    @Test(arguments: ["HTTPS_PROXY", "ldapUrl"])
+    func aProtocolIsNoTypoOfItsTLSForm(path: String) throws {
+        #expect(try doubt(setting: path, in: #"{"HTTP_PROXY":"","ldapsUrl":""}"#) == nil)
+    }
+
     @Test(arguments: valuesOfEachType, valuesOfEachType + ["False", "no", ""])
     func everyChangedTypeAndEmptiedValueIsNamed(old: String, input: String) throws {
         let isOrdinary = old == input || ([#""s""#, "null"].contains(old) && !input.isEmpty)

@@ -47,6 +47,15 @@ struct ValueDoubtTests {
         }
     }
 
+    @Test(arguments: [("пароль", ""), ("пароль", "\r\n"), ("我的数据库密码", "\r\n"), ("κωδικός", "\n")])
+    func otherScriptsAreTextHoweverTheyWereSaved(line: String, end: String) {
+        for input in savedForms(of: line + end) { #expect(input.asEntered.unwipedString == line) }
+    }
+
+    @Test func binaryDataWithZeroBytesIsNotUTF16() {
+        #expect(ValueDoubt.all(for: secret([1, 0, 0, 0, 0x91, 0xF3, 0x88, 0, 0, 0, 0x12, 0x93])) == [])
+    }
+
     @Test func binaryDataKeepsEveryByte() {
         var random = SplitMix(seed: 1)
         for start: [UInt8] in [[], [0xEF, 0xBB, 0xBF], [0xFF, 0xFE]] {

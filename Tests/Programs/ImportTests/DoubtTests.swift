@@ -8,6 +8,7 @@ struct DoubtTests {
         (.env, "HOST=h\nURL=x://$HOST/a", "URL (line 2): refers to an earlier variable"),
         (.env, "HOST=h\nURL='x://${HOST}/a'", "URL (line 2): refers to an earlier variable"),
         (.env, "URL=postgres://app@$DB_HOST/shop", "URL (line 1): has a $NAME"),
+        (.env, "URL=postgres://app@$HOST/shop", "URL (line 1): has a $NAME"),
         (.env, "DIR=\"$HOME/a\"", "DIR (line 1): has a $NAME"),
         (.yaml, "db:\n  password: #hunter", "line 2: YAML reads a word that begins with #"),
         (.yaml, "db:\n  smtp: #4wO8I\n", "line 2: YAML reads a word that begins with #"),
@@ -110,6 +111,16 @@ struct DoubtTests {
         #expect(ReadFile(format, text, prefix: "dev").doubts.hasSuffix("give --prefix dev/."))
         for prefix in ["", "dev/", "old-"] { #expect(ReadFile(format, text, prefix: prefix).doubts == "") }
         #expect(ReadFile(format, text, secret: "s", prefix: nil).doubts == "")
+    }
+
+    @Test(arguments: ["helm.sh/release.v1", "kubernetes.io/service-account-token", "bootstrap.kubernetes.io/token"])
+    func `waiving a doubt imports none of Kubernetes' own Secrets`(type: String) {
+        let own = "kind: Secret\ntype: \(type)\nmetadata: {name: own}\ndata: {a: YQ==}\n"
+        let both = own + "---\nkind: Secret\nmetadata: {name: app}\nstringData: {a: '{{ name }}'}"
+        #expect(ReadFile(.kubernetes, both).doubts.contains("placeholder"))
+        #expect(ReadFile(.kubernetes, both, isForced: true).values == ["app/a": "{{ name }}"])
+        #expect(ReadFile(.kubernetes, own).values.isEmpty)
+        #expect(ReadFile(.kubernetes, own, isForced: true).values == ["own/a": "a"])
     }
 
     @Test func `names that have folders need no prefix`() {

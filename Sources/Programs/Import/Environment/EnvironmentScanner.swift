@@ -96,6 +96,7 @@ struct EnvironmentScanner {
     /// Whether a word of the text is `$` and a name that is hardly part of a password or a hash: `$DB_HOST`, `$HOME`.
     private static func hasOutsideReference(_ raw: TextSlice) -> Bool {
         let separators = " @:/=,;"
+        let commonNames = ["HOME", "PATH", "PWD", "USER", "USERNAME", "PASSWORD", "HOST", "HOSTNAME", "PORT"]
         var text = TextCursor(raw)
         var startsWord = true
         while let character = text.next() {
@@ -103,7 +104,7 @@ struct EnvironmentScanner {
             guard character == "$", startsWord else { continue }
             let name = text.take(while: \.isIdentifierCharacter)
             guard text.peek?.isOne(of: separators + ".?&-") != false else { continue }
-            if ["HOME", "PATH", "PWD", "USER"].contains(where: { name.elementsEqual($0.utf8) }) { return true }
+            if commonNames.contains(where: { name.elementsEqual($0.utf8) }) { return true }
             let parts = name.split(separator: UInt8(ascii: "_"), omittingEmptySubsequences: false)
             if parts.count > 1, parts[0].count > 1, !parts.contains(where: \.isEmpty), name.isIdentifier,
                 !name.characters.contains(where: \.isASCIILowercase)

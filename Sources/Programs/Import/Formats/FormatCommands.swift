@@ -10,8 +10,8 @@ extension ImportCommands {
                 The file is YAML or JSON, with one Secret, a list, or several documents. With --secret, the keys of \
                 one Secret become the members of a JSON secret.
 
-                Helm's releases and the tokens of service accounts and of bootstrapping are skipped, unless you give \
-                --force.
+                Helm's releases and the tokens of service accounts and of bootstrapping are skipped. To import one, \
+                give it by itself and add --force.
 
                 Example:
                   kubectl get secrets -o json | conclave import kubernetes - --prefix prod/ --dry-run

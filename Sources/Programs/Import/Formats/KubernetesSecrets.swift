@@ -23,7 +23,8 @@ struct KubernetesSecrets {
     /// Whether the keys become members of one secret. Names then have no folder, and only one Secret may have data.
     var keysAreMembers = false
     var allowsEncrypted = false
-    /// Whether to import Secrets of ``internalTypes``, and to skip ``indirectKinds`` rather than refuse the file.
+    /// Whether to skip ``indirectKinds`` rather than refuse the file, and to import Secrets of ``internalTypes`` if the
+    /// file has no others. Whoever waives a doubt about another Secret has not asked for those.
     var isForced = false
 
     /// - Returns: The secrets, and a description of each object that was left out.
@@ -38,7 +39,10 @@ struct KubernetesSecrets {
         var hasSecret = false
         var nameBytes = 0
         let documents = try SecretDocuments(importedFields: ["data", "stringData"]).read(text, doubts: &doubts)
-        for (kind, object) in documents.flatMap({ Self.objects(in: $0, impliedKind: nil) }) {
+        let objects = documents.flatMap { Self.objects(in: $0, impliedKind: nil) }
+        let importsInternalTypes =
+            isForced && objects.allSatisfy { $0.kind != "Secret" || Self.internalType(of: $0.object) != nil }
+        for (kind, object) in objects {
             guard let kind else {
                 throw InvalidValue(
                     "has an object without 'kind'; for plain names and values, use 'conclave import yaml'")
@@ -55,8 +59,8 @@ struct KubernetesSecrets {
                 continue
             }
             hasSecret = true
-            if !isForced, let type = object["type"]?.publicText, Self.internalTypes.contains(type) {
-                skipped.append("Secret '\(name)' of type \(type); --force imports it")
+            if !importsInternalTypes, let type = Self.internalType(of: object) {
+                skipped.append("Secret '\(name)' of type \(type); to import it, give it by itself and add --force")
                 continue
             }
             let namespace = object["metadata"]?["namespace"]?.publicText.flatMap { $0.isEmpty ? nil : $0 }
@@ -80,6 +84,10 @@ struct KubernetesSecrets {
             throw InvalidValue("has no Kubernetes Secret; check the command or file that it came from")
         }
         return (items, skipped)
+    }
+
+    private static func internalType(of secret: JSONValue) -> String? {
+        secret["type"]?.publicText.flatMap { internalTypes.contains($0) ? $0 : nil }
     }
 
     /// Flattens lists. The items of the API's `SecretList` have no kind of their own.

@@ -15,7 +15,7 @@ const ENCRYPTED = [
   ...["age-encryption.org/", "-----BEGIN AGE ENCRYPTED FILE-----", "-----BEGIN PGP MESSAGE-----", "U2FsdGVkX1", "eyJpdiI6"],
 ];
 /** A `$NAME` that looks like a variable of the environment, and not like a part of a password or a hash. */
-const OUTSIDE_REFERENCE = /(?<![^ @:/=,;])\$(HOME|PATH|PWD|USER|[A-Z][A-Z\d]+(_[A-Z\d]+)+)(?![^ @:/=,;.?&-])/;
+const OUTSIDE_REFERENCE = /(?<![^ @:/=,;])\$(HOME|PATH|PWD|USER|USERNAME|PASSWORD|HOST|HOSTNAME|PORT|[A-Z][A-Z\d]+(_[A-Z\d]+)+)(?![^ @:/=,;.?&-])/;
 const KEEP_TEXT = "or put the value in single quotes to keep the text";
 const SEVERAL_LINES = "seems to belong to a value of several lines. Put all of that value in quotes.";
 

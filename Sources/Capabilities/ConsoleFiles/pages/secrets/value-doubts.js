@@ -14,6 +14,8 @@ const JSON_SIGN = /[}\]][ \t\r\n]*$|":/;
 const INVISIBLE = /(?![ \t\r\n])[\p{Cc}\p{White_Space}]|(?<!\P{ASCII})\p{Cf}/u;
 /** Shorter names and words are one edit apart by chance. */
 const TYPO_LENGTH_MIN = 4;
+/** Counts as the word without its `s`, so HTTPS_PROXY is no typing error of HTTP_PROXY. */
+const TLS_PROTOCOL = /^(http|ldap|amqp|imap|smtp|mqtt|grpc)s$/;
 /** @type {Record<string, string>} */
 const TYPE_NAMES = { '"': "a string", "{": "an object", "[": "a list", t: "a boolean", f: "a boolean", n: "null" };
 
@@ -103,7 +105,7 @@ const folded = (key) => key.toLowerCase().replace(/[^\p{L}\p{N}]/gu, "");
 /** @param {string} key */
 function wordsOf(key) {
   const spaced = key.replace(/(\p{Ll})(\p{Lu})/gu, "$1 $2");
-  return spaced.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? [];
+  return (spaced.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? []).map((word) => word.replace(TLS_PROTOCOL, "$1"));
 }
 
 /**
