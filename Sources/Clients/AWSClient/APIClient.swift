@@ -25,6 +25,9 @@ package struct APIClient: Sendable {
     package var logger: Logger?
     /// If set, a read that the cluster refuses as outdated is repeated as a stale read, after a call of this closure.
     package var onOutdatedRead: (@Sendable () -> Void)?
+    /// Whether reads pass the ``ClusterCheck`` too. For a command that decides by them what to write: it must not take
+    /// another server's values for a doubt, or for a request that already holds.
+    package var preparesWrites = false
     private var credentialsProvider: (@Sendable () -> AccessCredentials?)?
     private var onSessionReplaced: (@Sendable (AccessCredentials) -> Void)?
     let failover: Failover
@@ -137,7 +140,8 @@ package struct APIClient: Sendable {
                 }
                 return response
             } check: { endpoint async throws(ClientFailure) in
-                if !isRead { try await requireCluster(at: endpoint, canFailOver: endpoints.count > 1) }
+                guard !isRead || preparesWrites else { return }
+                try await requireCluster(at: endpoint, canFailOver: endpoints.count > 1)
             }
         }
         do throws(ClientFailure) {

@@ -31,6 +31,7 @@ struct SecretEdit: AsyncParsableCommand {
 
     func run() async throws {
         var secret = try SingleSecretClient(self.secret, options)
+        secret.client.preparesWrites = true
         var base = try await secret.read(ValueReference(id: secret.id))
         guard base.value.isText else {
             throw CommandFailure("'\(base.name)' is binary; replace it with 'conclave secret set --file'")

@@ -76,6 +76,7 @@ struct SecretSet: AsyncParsableCommand {
         let reference = try RawSetting(text: secret, origin: "SECRET").parse(ValueReference.parse)
         let isMember = reference == ValueReference(id: reference.source.id, member: reference.member ?? "")
         var client = try SingleSecretClient(isMember ? reference.source.id : secret, options)
+        client.client.preparesWrites = true
         let place = name?.maskedName ?? secret
         var doubts = Doubts()
         for cause in Self.nameDoubts(about: reference, isAssignment: name != nil) { doubts.add(cause, at: place) }

@@ -81,7 +81,9 @@ extension ImportCommands {
         }
 
         private func makeClusterClient() throws -> APIClient {
-            try APIClient(try identity.settingsSource(), retryPolicy: .bulk)
+            var client = try APIClient(try identity.settingsSource(), retryPolicy: .bulk)
+            client.preparesWrites = true
+            return client
         }
 
         /// - Parameter importNext: Imports one item; returns nil when none is left.

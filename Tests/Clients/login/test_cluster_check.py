@@ -96,6 +96,17 @@ def test_a_leftover_endpoint_gets_no_value_and_no_change(emulator: Server, tmp_p
     assert all(name.startswith(("Get", "BatchGet", "List", "Describe", "Search")) for name in operations), operations
 
 
+@pytest.mark.parametrize(
+    "command",
+    ["secret set x#member", *long_cases("secret set x", "secret edit x", "import env {folder}/app.env --prefix old/")],
+)
+def test_a_write_is_not_planned_by_what_another_server_holds(emulator: Server, tmp_path: Path, command: str) -> None:
+    (tmp_path / "app.env").write_text(f"API_KEY={VALUE}\n")
+    done = run(*command.format(folder=tmp_path).split(), **emulator.environment, **KEY, EDITOR="true")
+    assert_refused(done, emulator, "AWS_ENDPOINT_URL")
+    assert not emulator.requests
+
+
 def test_the_endpoint_of_one_service_gets_no_web_identity_token(
     cluster: Server, emulator: Server, tmp_path: Path
 ) -> None:

@@ -45,7 +45,10 @@ struct SecretCopy: AsyncParsableCommand {
 
     func run() async throws {
         try await withDiffExitStatus {
-            let (from, to) = try options.locations(from: self.from, to: self.to, overwrites: overwrite)
+            let from: SecretLocation
+            var to: SecretLocation
+            (from, to) = try options.locations(from: self.from, to: self.to, overwrites: overwrite)
+            to.client.preparesWrites = true
             guard to.reference.source.stage == nil, to.reference.source.versionID == nil else {
                 throw CommandFailure("TO cannot name a version, since a copy becomes the current one")
             }

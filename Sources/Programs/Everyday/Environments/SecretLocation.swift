@@ -20,7 +20,7 @@ struct SecretLocation {
 
     /// For a folder, the ID is its name with the final slash.
     var reference: ValueReference
-    let client: APIClient
+    var client: APIClient
     let profile: String?
 
     init(_ text: String, origin: String, client: APIClient, profile: String? = nil) throws {
