@@ -127,7 +127,7 @@ def test_aws_gets_the_endpoint_as_an_option_and_no_other(node, aws):
 
 def test_aws_in_a_script_gets_the_endpoint_and_leaves_no_files(node, aws, tmp_path):
     temporary = tmp_path / "temporary 'files'"
-    temporary.mkdir()
+    temporary.mkdir(0o700)
     variables = {"PATH": f"{aws.parent}:/usr/bin:/bin", "TMPDIR": str(temporary), "XDG_RUNTIME_DIR": "/nonexistent"}
 
     def script(text):
@@ -137,10 +137,34 @@ def test_aws_in_a_script_gets_the_endpoint_and_leaves_no_files(node, aws, tmp_pa
     assert script("aws kms 'a b'") == script("env aws kms 'a b'; kill -KILL $$") == expected
     assert script("""(while [ -e "$AWS_CONFIG_FILE" ]; do sleep 0.02; done; aws kms 'a b') &""") == expected
     assert script("unset AWS_ENDPOINT_URL; aws s3") == ["s3"]
+    assert script("aws s3") == [*expected[:2], "s3"]
+    # A script's endpoint for an emulator or a store takes no call of the cluster's services.
+    other = "export AWS_ENDPOINT_URL=https://127.0.0.1:1; aws "
+    for words in "secretsmanager x", "--debug ssm x", "--region s3 --output=text kms x":
+        assert script(other + words) == [*expected[:2], *words.split()]
+    assert script(other + "s3 cp kms x") == ["s3", "cp", "kms", "x"]
     wrapper, *lines = script('command -v aws; cat "$TMPDIR"/*/*')
     assert wrapper.startswith(str(temporary)) and node.secret_access_key not in "".join(lines)
     assert run(node, "/nonexistent", **variables).returncode == 127
     wait_for(lambda: not list(temporary.iterdir()), 10, "the removal of the wrappers")
+
+
+def test_no_other_user_can_create_the_folder_that_is_first_on_the_path(node, aws, tmp_path):
+    shared, next_choice = tmp_path / "shared", tmp_path / "next"
+    shared.mkdir()
+    shared.chmod(0o1777)
+    next_choice.mkdir(0o700)
+    variables = {"PATH": f"{aws.parent}:/usr/bin:/bin", "XDG_RUNTIME_DIR": str(shared), "TMPDIR": str(next_choice)}
+
+    def parent_of_folder():
+        return Path(program_variables(node, **variables)["PATH"].partition(":")[0]).parent
+
+    own = shared / f"conclave-with-{os.geteuid()}"
+    assert parent_of_folder() == own
+    wait_for(lambda: not list(own.iterdir()), 10, "the removal of the wrapper")
+    assert own.stat().st_mode & 0o777 == 0o700
+    own.chmod(0o777)
+    assert parent_of_folder() == next_choice
 
 
 def test_the_path_stays_as_it_is_without_an_aws_cli(node, tmp_path):

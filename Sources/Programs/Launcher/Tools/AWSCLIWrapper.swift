@@ -1,9 +1,10 @@
+internal import AWSClient
 internal import CommandLine
 internal import Glibc
 internal import Processes
 
-/// A script named `aws`, first on the program's `PATH`, which passes `AWS_ENDPOINT_URL` to the AWS CLI as an option. A CLI
-/// from before July 2023 ignores that variable, and would call AWS.
+/// A script named `aws`, first on the program's `PATH`, which passes the endpoint to the AWS CLI as an option. A CLI
+/// from before July 2023 ignores the variables, and would call AWS.
 ///
 /// `PATH` takes only directories, so the script cannot be a file in memory. It holds no secret. Since the program replaces
 /// this process, a shell in the background removes the directory.
@@ -20,9 +21,10 @@ enum AWSCLIWrapper {
         guard let path = EnvironmentVariables.text("PATH"), access(shell, X_OK) == 0,
             path.split(separator: ":").contains(where: { isProgram("\($0)/\(AWSCLICommand.programName)") })
         else { return nil }
-        let parents = ["XDG_RUNTIME_DIR", "TMPDIR"].compactMap(EnvironmentVariables.text) + ["/tmp", "/dev/shm"]
-        for parent in parents.compactMap(resolvedPath) where !parent.contains(":") {
-            guard let folder = makeFolder(in: parent) else { continue }
+        let variable = EnvironmentVariables.text
+        let parents = [variable("XDG_RUNTIME_DIR"), variable("TMPDIR"), "/tmp", "/dev/shm", variable("HOME")]
+        for parent in parents.compactMap({ $0.flatMap(resolvedPath) }) where !parent.contains(":") {
+            guard let folder = privateDirectory(in: parent).flatMap(makeFolder) else { continue }
             let file = "\(folder)/\(AWSCLICommand.programName)"
             var isInstalled = false
             defer {
@@ -44,13 +46,32 @@ enum AWSCLIWrapper {
 
     /// The script restores `PATH`, since a version manager's `aws` searches it again. It prefers the inherited descriptor
     /// of the settings, which a background job still has when the program has ended.
+    ///
+    /// The option overrides every variable, so the script takes the service's own variable first, as the CLI does. An
+    /// `AWS_ENDPOINT_URL` that the program has changed is left to the CLI, since an alias may stand for a cluster's service.
     private static func script(path: String, configFile: InheritedFile) -> String {
         let inherited = "/proc/self/fd/\(configFile.descriptor)"
+        let cases = AWSService.allCases.map {
+            "\($0.rawValue)) conclave_url=${\($0.endpointVariable):-$AWS_ENDPOINT_URL} ;;"
+        }
         return """
             #!\(shell)
             PATH=\(path.shellQuoted)
             if [ "$AWS_CONFIG_FILE" = \(configFile.path) ] && [ -f \(inherited) ]; then AWS_CONFIG_FILE=\(inherited); fi
-            if [ -n "$AWS_ENDPOINT_URL" ]; then set -- \(AWSCLICommand.endpointOption) "$AWS_ENDPOINT_URL" "$@"; fi
+            conclave_word= conclave_is_value= conclave_url=
+            for conclave_word do
+                case $conclave_is_value:$conclave_word in
+                yes:*) conclave_is_value= ;;
+                :--*=* | :--no-* | :--debug | :--v2-debug | :--cli-auto-prompt) ;;
+                :--*) conclave_is_value=yes ;;
+                *) break ;;
+                esac
+            done
+            case $conclave_word in
+            \(cases.joined(separator: "\n"))
+            *) [ "$AWS_ENDPOINT_URL" != "$\(AWSService.secretsManager.endpointVariable)" ] || conclave_url=$AWS_ENDPOINT_URL ;;
+            esac
+            if [ -n "$conclave_url" ]; then set -- \(AWSCLICommand.endpointOption) "$conclave_url" "$@"; fi
             exec \(AWSCLICommand.programName) "$@"
 
             """
@@ -59,6 +80,22 @@ enum AWSCLIWrapper {
     private static func isProgram(_ path: String) -> Bool {
         var status = stat()
         return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG && access(path, X_OK) == 0
+    }
+
+    /// Returns `parent`, or if others can write there, a directory in it that is this user's alone, and is never removed.
+    ///
+    /// A process that has closed the clean-up's pipe, such as `tmux`, keeps the removed folder first on its `PATH`. No
+    /// other user may be able to create that folder again, and put programs there.
+    private static func privateDirectory(in parent: String) -> String? {
+        var status = stat()
+        guard stat(parent, &status) == 0 else { return nil }
+        guard status.st_mode & (S_IWGRP | S_IWOTH) != 0 else { return parent }
+        let path = "\(parent)/conclave-with-\(geteuid())"
+        mkdir(path, 0o700)
+        guard lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR, status.st_uid == geteuid(),
+            status.st_mode & (S_IRWXG | S_IRWXO) == 0
+        else { return nil }
+        return path
     }
 
     private static func makeFolder(in parent: String) -> String? {
