@@ -10,7 +10,6 @@ AWS_OWN = {"s3", "s3api", "configure", "login", "logout"}
 # The files that may run `aws` without `conclave with`, if the command has `--endpoint-url`.
 PLAIN_AWS = {
     "docs/use/clients.md": "sets up AWS's clients",
-    "Sources/Programs/Dev/DevCommand.swift": "sets up AWS's clients",
     "Deploy/compose/README.md": "serves macOS and Windows, which have no conclave",
     "Deploy/kubernetes/README.md": "serves macOS and Windows, which have no conclave",
     "Deploy/helm/conclave/templates/NOTES.txt": "serves macOS and Windows, which have no conclave",

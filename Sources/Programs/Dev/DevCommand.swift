@@ -139,11 +139,11 @@ package struct DevCommand: AsyncParsableCommand {
             "\(name) serves at \(try cluster.endpoints()[number - 1].url) after \((tenths).rounded() / 10) s\n")
     }
 
-    /// Returns the getting-started text. Its commands pass `--endpoint-url`, because Debian's AWS CLI ignores
-    /// AWS_ENDPOINT_URL and would send the secret to AWS.
+    /// Returns the getting-started text. Its commands go through `conclave with`, because an old AWS CLI ignores
+    /// AWS_ENDPOINT_URL, and downloads a value that is a URL.
     private func introduction(to cluster: LocalCluster, _ devDirectory: DevDirectory) throws -> String {
         let endpoints = try cluster.endpoints().map(\.url)
-        let aws = "  aws --endpoint-url \(endpoints[0]) secretsmanager"
+        let aws = "  conclave with aws secretsmanager"
         var text = """
             Conclave serves the region \(region) at \(endpoints.joined(separator: ", ")).
             In another terminal, type:

@@ -32,7 +32,7 @@ def test_printed_commands_create_and_read_a_first_secret(dev: Callable[..., Dev]
     assert re.findall(r"ignores (\w+)", running.text) == ["CONCLAVE_SNAPSHOT_DIRECTORY"]
     assert "Hello from Conclave" in running.shell(*running.lines)
     # An AWS CLI without support for AWS_ENDPOINT_URL would send the secret to AWS.
-    assert all("--endpoint-url https://127.0.0.1:" in line for line in running.lines if "secretsmanager" in line)
+    assert all(line.startswith("conclave with aws ") for line in running.lines if "secretsmanager" in line)
     key = re.search(r"AWS_SECRET_ACCESS_KEY=(.*)", running.environment_file.read_text())
     assert key and key.group(1) not in running.text
     assert running.environment_file.stat().st_mode & 0o777 == 0o600

@@ -61,7 +61,7 @@ class Dev:
             text=True,
             timeout=60,
             env=plain_environment(
-                PATH=f"{TOOLS}:{os.environ['PATH']}",
+                PATH=f"{Path(executable()).parent}:{TOOLS}:{os.environ['PATH']}",
                 HOME=str(self.scratch),
                 AWS_PROFILE="work",
                 AWS_PAGER="",
