@@ -70,6 +70,16 @@ def test_restores_the_latest_state_and_an_earlier_moment(backup: Backup) -> None
 
 
 @LONG
+def test_changes_that_cannot_be_listed_are_not_left_out(backup: Backup) -> None:
+    changes = write_and_ship(backup, "late").parent
+    backup.original.kill()
+    changes.rename(changes.with_name("away"))
+    changes.touch()
+    advised = refusal(backup.try_restore()).partition("give its address, ")[2].split("'")[1]
+    assert backup.try_restore(source=advised).returncode == 0
+
+
+@LONG
 def test_a_restore_warns_of_the_lost_schedule_and_the_copy_gets_its_own_series(backup: Backup) -> None:
     write_and_ship(backup, "before")
     backup.original.kill()

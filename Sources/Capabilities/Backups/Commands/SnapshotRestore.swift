@@ -106,7 +106,7 @@ extension SnapshotCommands {
                         + (isLeftover
                             ? ", or, if an interrupted restore left this one, delete all but its seal key" : ""))
             }
-            if point == nil, !isSalvage, await arguments.source.isBackupWithChanges() { point = .latest }
+            if point == nil, !isSalvage, try await arguments.source.isBackupWithChanges() { point = .latest }
             let source =
                 if let point {
                     try await RestoreSource(

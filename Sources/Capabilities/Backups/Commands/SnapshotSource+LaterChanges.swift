@@ -6,13 +6,19 @@ internal import State
 extension SnapshotSource {
     /// Whether the text names a whole backup, in which shipped changes follow the snapshots.
     ///
-    /// False too if they cannot be listed, so that the snapshot can still be restored. ``warnOfChanges(after:_:schema:)``
-    /// then says why.
-    func isBackupWithChanges() async -> Bool {
-        guard let (store, name) = try? locate(scratchDirectory: "."), name == nil,
-            let catalog = try? await BackupCatalog(store, cluster: nil)
-        else { return false }
-        return catalog.latestSeries?.segments.isEmpty == false
+    /// - Throws: If the changes cannot be listed, since the newest snapshot may be hours behind them.
+    func isBackupWithChanges() async throws -> Bool {
+        guard let (store, name) = try? locate(scratchDirectory: "."), name == nil else { return false }
+        do {
+            return try await BackupCatalog(store, cluster: nil).latestSeries?.segments.isEmpty == false
+        } catch {
+            let catalog = try await BackupCatalog(snapshotsIn: store, cluster: nil)
+            guard let snapshot = catalog.latestSeries.flatMap(catalog.newestSnapshot) else { return false }
+            throw CommandFailure(
+                "nothing was restored, since the changes after the snapshot cannot be listed: \(error). "
+                    + "To restore the snapshot without them, give its address, \(store.address(of: snapshot).shellQuoted)"
+            )
+        }
     }
 
     /// Warns if the store has changes that a restore of the snapshot alone leaves out.
