@@ -25,8 +25,7 @@ struct LoginOptions: ParsableArguments {
     func read(region: String? = nil, ignoringAWS: Bool = false) throws(CommandFailure) -> (
         profile: LoginProfile, source: ClientSettingsSource
     ) {
-        let flags = ["profile": profile, "endpoint-url": endpointUrl, "ca-bundle": caBundle, "region": region]
-        var source = ClientSettingsSource(flags: flags.compactMapValues(\.self), variable: EnvironmentVariables.text)
+        var source = settingsSource(region: region)
         if ignoringAWS, !source.isIndependentOfAWS {
             source.selectOwnProfile(
                 RawSetting(text: profile ?? ClientSettingsSource.fallbackProfileName, origin: "--profile"))
@@ -39,6 +38,12 @@ struct LoginOptions: ParsableArguments {
             source.selectProfile(RawSetting(text: ClientSettingsSource.fallbackProfileName, origin: "default"))
         }
         return (try LoginProfile(source), source)
+    }
+
+    /// The settings with the profile that other commands select.
+    func settingsSource(region: String? = nil) -> ClientSettingsSource {
+        let flags = ["profile": profile, "endpoint-url": endpointUrl, "ca-bundle": caBundle, "region": region]
+        return ClientSettingsSource(flags: flags.compactMapValues(\.self), variable: EnvironmentVariables.text)
     }
 }
 

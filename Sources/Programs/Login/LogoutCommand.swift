@@ -8,7 +8,8 @@ package struct LogoutCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "logout", abstract: "End your session, and delete its cached credentials.",
         discussion: """
-            Programs that hold the session's credentials lose access at once. The profile stays.
+            Programs that hold the session's credentials lose access at once. The profile stays. \
+            If your commands use a session of [default], it ends that one.
 
             Example:
               conclave logout
@@ -25,7 +26,7 @@ package struct LogoutCommand: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let (profile, source) = try options.read()
+        let (profile, source) = try await selectProfile()
         guard profile.values != nil else {
             throw CommandFailure("'\(profile.configFile)' lacks \(profile.displayName); give --profile")
         }
@@ -57,6 +58,25 @@ package struct LogoutCommand: AsyncParsableCommand {
                     + "expire or an operator runs 'conclave sign-in end': \(failure)")
         }
         try show(profile, ended: cache.sessionARN)
+    }
+
+    /// Takes the profile of `conclave login`, unless other commands use a cluster's session in another one.
+    private func selectProfile() async throws -> (LoginProfile, ClientSettingsSource) {
+        let (own, ownSource) = try options.read()
+        let source = options.settingsSource()
+        let used = try LoginProfile(source)
+        guard used.name != own.name, let session = await Self.clusterSession(of: used) else { return (own, ownSource) }
+        if let ownSession = await Self.clusterSession(of: own), ownSession != session {
+            throw CommandFailure(
+                "no session was ended, since both \(used.displayName) and \(own.displayName) are signed in; "
+                    + "name one with --profile")
+        }
+        return (used, source)
+    }
+
+    private static func clusterSession(of profile: LoginProfile) async -> String? {
+        guard let cache = profile.cache, let token = try? await cache.read(advice: "delete it") else { return nil }
+        return token.isIssuedByAWS ? nil : cache.sessionARN
     }
 
     private func show(_ profile: LoginProfile, ended session: String?) throws {

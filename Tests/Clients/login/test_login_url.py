@@ -272,10 +272,24 @@ def test_default_is_written_only_if_it_is_named(server: Node, laptop: Laptop) ->
     options = ("--endpoint-url", server.endpoint, "--ca-bundle", server.ca_file, "--region", server.region)
     laptop.login("dev", *options, "--profile", "default")
     assert laptop.profile("default")["endpoint_url"] == server.endpoint and caller(laptop).endswith("/dev")
-    assert "--profile" in refusal(laptop.run("login")) and "--profile" in refusal(laptop.run("logout"))
+    assert "--profile" in refusal(laptop.run("login"))
     config = laptop.config.read_text()
     laptop.login("dev", *options)
     assert laptop.config.read_text().startswith(config) and laptop.profile()["endpoint_url"] == server.endpoint
+
+
+@LONG
+def test_logout_ends_the_session_that_commands_use(server: Node, laptop: Laptop, provider: ScriptedProvider) -> None:
+    provider.add_person("second", groups=["shop"])
+    options = ("--endpoint-url", server.endpoint, "--ca-bundle", server.ca_file, "--region", server.region)
+    laptop.login("dev", *options, "--profile", "default")
+    assert "Ended" in output(laptop.run("logout"))
+    laptop.login("dev", "--profile", "default")
+    laptop.login("second", *options)
+    assert "both the profile default and the profile conclave" in refusal(laptop.run("logout"))
+    assert "Ended" in output(laptop.run("logout", "--profile", "conclave"))
+    assert "Ended" in output(laptop.run("logout"))
+    assert "--profile default" in refusal(laptop.run("secret", "list"))
 
 
 @LONG
