@@ -43,8 +43,8 @@ extension SecretImporter {
 
     func warnOfReplacedRotatingSecret(_ name: String) {
         let undo = isDryRun ? "" : " To undo the write: conclave secret rollback \(name.asShellWord)"
-        FileHandles.printToStandardError(
-            "Warning: \(name) rotates, and --overwrite \(isDryRun ? "would replace" : "has replaced") its value. "
+        FileHandles.warn(
+            "\(name) rotates, and --overwrite \(isDryRun ? "would replace" : "has replaced") its value. "
                 + "If the source's value is out of date, applications cannot log in.\(undo)")
     }
 

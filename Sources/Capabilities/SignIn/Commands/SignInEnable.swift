@@ -70,9 +70,7 @@ extension SignInCommands {
                 EnableSignInRequest(
                     settings: settings, clientSecret: try clientSecretFile.map(Self.readClientSecret),
                     connection: try provider.connectionSettings(), isForced: force))
-            for warning in settings.warnings + (answer.wideningWarnings ?? []) {
-                FileHandles.printToStandardError("Warning: \(warning)")
-            }
+            for warning in settings.warnings + (answer.wideningWarnings ?? []) { FileHandles.warn(warning) }
             if node.format == .json { return FileHandles.print(json) }
             let endedSessionsNotice =
                 answer.endedSessions == 0

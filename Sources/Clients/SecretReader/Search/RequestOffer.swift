@@ -55,7 +55,7 @@ extension APIClient {
                 token = page["NextToken"]?.text
                 if token == nil { break }
             }
-        } catch { FileHandles.printToStandardError("Warning: cannot tell what you can request: \(error)") }
+        } catch { FileHandles.warn("cannot tell what you can request: \(error)") }
         if !search.text.isEmpty { offer.keepPatterns(relatedTo: search.text.lowercased()) }
         return offer
     }
