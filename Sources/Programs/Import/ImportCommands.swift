@@ -14,7 +14,8 @@ package struct ImportCommands: AsyncParsableCommand {
             Preview the import with --dry-run. A secret that the cluster has already is left alone, and named if its value differs. So the \
             same command can run again, and resumes where it was interrupted. The exit status is 0 when the cluster has all that the source has.
 
-            Nothing of a file is stored while one of its lines is refused or in doubt, unless you give --force.
+            Nothing of a file is stored while one of its lines is refused or in doubt, unless you give --force. The \
+            exception is an empty value, which no secret can hold: the others are stored, and the exit status is 1.
             """,
         subcommands: [
             FromAWS.self, FromVault.self, FromKubernetes.self, FromEnvironment.self, FromJSON.self, FromYAML.self,

@@ -31,6 +31,8 @@ package struct ImportReport: Encodable {
         package var skipped: [String]?
         /// Whether the secret is different, and `--overwrite` would not replace it either.
         var isKeptForRotation = false
+        /// Whether the secret is different, and `--overwrite` would replace it only with `--force`.
+        var overwriteNeedsForce = false
 
         package init(name: String, result: Result, reason: String? = nil) {
             self.name = name

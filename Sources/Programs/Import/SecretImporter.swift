@@ -11,10 +11,14 @@ internal import JSON
 package struct SecretImporter {
     /// The limit is in bytes, even for string values (Secrets Manager quotas).
     private static let valueBytesMax = 65_536
+    private static let deletedError = InvalidValue(
+        "is scheduled for deletion in the cluster; 'conclave secret restore' brings it back")
 
     var cluster: APIClient
     let isDryRun: Bool
     private let overwrites: Bool
+    /// Whether `--overwrite` removes a member only with `--force`, as for a file.
+    var removalNeedsForce = false
 
     package init(into cluster: APIClient, isDryRun: Bool, overwrites: Bool) {
         self.cluster = cluster
@@ -31,6 +35,14 @@ package struct SecretImporter {
         } catch let error as InvalidValue {
             return ImportReport.Entry(name: item.name, result: .refused, reason: error.reason)
         }
+    }
+
+    /// Returns why ``importItem(_:)`` will refuse an item, if a limit or a scheduled deletion is the cause.
+    mutating func foreseenRefusal(of item: ImportItem) async throws -> InvalidValue? {
+        guard case .success(let secret) = item.secret else { return nil }
+        do throws(InvalidValue) { try Self.checkLimits(secret, name: item.name) } catch { return error }
+        let description = try await cluster.call("DescribeSecret") { $0.member("SecretId", item.name) }
+        return description.json?["DeletedDate"] == nil ? nil : Self.deletedError
     }
 
     /// Returns the members of the cluster's secret that overwriting it with a file's item would remove. A secret that
@@ -137,10 +149,7 @@ package struct SecretImporter {
             )
         }
         if !isNew { try description.requireSuccess() }
-        guard description.json?["DeletedDate"] == nil else {
-            throw InvalidValue(
-                "is scheduled for deletion in the cluster; 'conclave secret restore' brings it back")
-        }
+        guard description.json?["DeletedDate"] == nil else { throw Self.deletedError }
         let secret = isNew ? secret.withImpliedPrevious : secret
         let (missingLabels, differingLabels, change) = try await compare(secret, name, with: description.labels)
         var isRotating = false
@@ -157,12 +166,15 @@ package struct SecretImporter {
         let removedMembers = change.map { Self.removedMembers(replacing: $0.stored, with: $0.new) } ?? []
         let removal = removedMembers.isEmpty ? nil : "removes " + removedMembers.listed(atMost: Doubts.placesMax)
         if !differingLabels.isEmpty, !overwrites {
-            return ImportReport.Entry(
+            let needsForce = removalNeedsForce && removal != nil
+            let options = needsForce ? "--overwrite --force" : "--overwrite"
+            let remedy = "\(options) replaces it" + (removal.map { " and " + $0 } ?? "")
+            var entry = ImportReport.Entry(
                 name: name, result: .different,
-                reason:
-                    "has another value in the cluster (\(differingLabels.joined(separator: ", "))); --overwrite replaces it"
-                    + (removal.map { " and " + $0 } ?? "")
+                reason: "has another value in the cluster (\(differingLabels.joined(separator: ", "))); \(remedy)"
                     + (isRotating ? ", but it rotates, so the source may be out of date" : ""))
+            entry.overwriteNeedsForce = needsForce
+            return entry
         }
         let history = try await planHistory(of: secret, name, isNew: isNew)
         if !isNew, missingLabels.isEmpty, differingLabels.isEmpty, history == nil {

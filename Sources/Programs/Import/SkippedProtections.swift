@@ -34,7 +34,7 @@ package struct SkippedProtections {
         guard let answer, answer.status == 200 else {
             checksPolicies = false
             let reason = answer.map { $0.code ?? $0.refusal } ?? "not allowed"
-            return skipped + ["any resource policy of this or a later secret (GetResourcePolicy: \(reason))"]
+            return skipped + ["resource policies, if the source has any (cannot check; GetResourcePolicy: \(reason))"]
         }
         guard answer.json?["ResourcePolicy"]?.text != nil else { return skipped }
         if let copy, try await !Self.isPolicyHidden(of: copy.description, from: copy.client),

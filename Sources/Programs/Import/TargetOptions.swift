@@ -23,7 +23,9 @@ extension ImportCommands {
         ) async throws {
             let client = try makeClusterClient()
             if !isForced { try await refuseIfDoubtful(file, in: client) }
-            try await importAll(FileImportSource(file.items), into: client, runAdvice: runAdvice, warnings: warnings)
+            try await importAll(
+                FileImportSource(file.items), into: client, removalNeedsForce: !file.isFromStore,
+                runAdvice: runAdvice, warnings: warnings)
         }
 
         func importAll(_ source: some ImportSource) async throws {
@@ -45,8 +47,13 @@ extension ImportCommands {
         /// Names all doubts and refused lines at once, since `--force` waives them all.
         private func refuseIfDoubtful(_ file: FileContent, in client: APIClient) async throws {
             var doubts = file.doubts
+            var importer = SecretImporter(into: client, isDryRun: true, overwrites: true)
+            var foreseen: [String: InvalidValue] = [:]
+            // A single secret cannot be imported in part.
+            if !file.isFromStore, file.items.count > 1 {
+                for item in file.items { foreseen[item.name] = try await importer.foreseenRefusal(of: item) }
+            }
             if overwrite, !file.isFromStore {
-                var importer = SecretImporter(into: client, isDryRun: true, overwrites: true)
                 for item in file.items {
                     for member in try await importer.membersRemoved(by: item) {
                         doubts.add(
@@ -55,10 +62,12 @@ extension ImportCommands {
                     }
                 }
             }
-            guard file.hasRefusedLines else { return try doubts.refuse(unlessForced: false) }
+            guard file.hasRefusedLines || !foreseen.isEmpty else { return try doubts.refuse(unlessForced: false) }
             var report = ImportReport(dryRun: dryRun)
             report.entries = file.items.compactMap { item in
-                item.refusal.map { ImportReport.Entry(name: item.name, result: .refused, reason: $0.reason) }
+                (item.refusal ?? foreseen[item.name]).map {
+                    ImportReport.Entry(name: item.name, result: .refused, reason: $0.reason)
+                }
             }
             let advice = report.entries.count < file.items.count ? ", or add --force to import only the others" : ""
             var failure = CommandFailure("nothing was stored; correct the refused lines" + advice)
@@ -67,9 +76,11 @@ extension ImportCommands {
         }
 
         private func importAll(
-            _ source: some ImportSource, into client: APIClient, runAdvice: RunAdvice?, warnings: [String]
+            _ source: some ImportSource, into client: APIClient, removalNeedsForce: Bool = false,
+            runAdvice: RunAdvice?, warnings: [String]
         ) async throws {
             var importer = SecretImporter(into: client, isDryRun: dryRun, overwrites: overwrite)
+            importer.removalNeedsForce = removalNeedsForce
             var source = source
             source.setDestination(for: importer.cluster)
             try await runAndReport(to: client, isParameterImport: false, runAdvice: runAdvice, warnings: warnings) {
@@ -111,6 +122,7 @@ extension ImportCommands {
             report.runAdvice?.canOverwrite = report.entries.contains {
                 $0.result == .different && !$0.isKeptForRotation
             }
+            report.runAdvice?.overwriteNeedsForce = report.entries.contains(where: \.overwriteNeedsForce)
             report.runAdvice?.keepsRotatingSecrets = report.entries.contains(where: \.isKeptForRotation)
             report.runAdvice?.hasRefusals = hasRefusals
             try await show(report, of: client, warnings: warnings)

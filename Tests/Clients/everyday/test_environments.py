@@ -266,11 +266,12 @@ def test_copy_leaves_rotating_and_deleted_secrets_alone_and_names_what_it_skips(
     sm.create_secret(Name=source + "guarded", SecretString="x", KmsKeyId=key, Tags=[{"Key": "team", "Value": "a"}])
     statement = allow_statement(ACCOUNT, "secretsmanager:GetSecretValue")
     sm.put_resource_policy(SecretId=source + "guarded", ResourcePolicy=policy(statement))
-    status, entries = copy(cli, source, target, "--overwrite")
+    assert f"{target}deleted: is scheduled for deletion" in cli.refusal("copy", source, target, status=2)
+    status, entries = copy(cli, source, target, "--overwrite", "--force")
     assert results((status, entries)) == (2, {"rotating": "refused", "deleted": "refused", "guarded": "created"})
     assert entries["guarded"]["skipped"] == [f"its KMS key {key}", "its resource policy", "its tags"]
     assert b": without its KMS key" in cli("copy", source + "guarded", target + "again", "--dry-run")
-    assert "is rotating" in copy(cli, source, target, "--overwrite", "--merge")[1]["rotating"]["reason"]
+    assert "is rotating" in copy(cli, source, target, "--overwrite", "--merge", "--force")[1]["rotating"]["reason"]
     assert current_value(sm, target + "rotating") == '{"a": "old"}'
 
 

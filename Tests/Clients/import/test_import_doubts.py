@@ -34,6 +34,15 @@ def test_a_refused_line_stops_the_file_and_an_empty_value_does_not(node, tmp_pat
         assert (done.returncode, stored) == (1, {"A": "a"})
 
 
+def test_a_deleted_target_or_a_value_that_is_too_long_stops_the_file(node, sm, name, tmp_path):
+    sm.create_secret(Name=f"{name}/gone", SecretString="x")
+    sm.delete_secret(SecretId=f"{name}/gone")
+    (tmp_path / "file").write_text(json.dumps({"first": "a", "gone": "b", "large": "c" * 70_000}))
+    done = conclave("import", "json", tmp_path / "file", "--prefix", f"{name}/", **node.client_environment())
+    assert done.returncode == 1 and "scheduled for deletion" in done.stdout and "too long" in done.stdout
+    assert "nothing was stored" in done.stderr and stored_values(node, f"{name}/") == {}
+
+
 def test_names_without_a_folder_need_an_empty_prefix(node, sm, tmp_path):
     name = new_name("KEY")
     (tmp_path / "file").write_text(json.dumps({name: "a"}))
@@ -55,7 +64,7 @@ def test_overwrite_removes_no_member_unless_forced(node, sm, name, tmp_path):
         )
         return done.returncode, done.stdout + done.stderr
 
-    assert "--overwrite replaces it and removes B" in run()[1]
+    assert "--overwrite --force replaces it and removes B" in run()[1]
     status, output = run("--overwrite")
     assert status == 1 and f"{name}/db#B: is not in the file" in output and stored_values(node, f"{name}/") == before
     status, output = run("--overwrite", "--force")

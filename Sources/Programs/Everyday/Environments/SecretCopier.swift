@@ -49,6 +49,11 @@ struct SecretCopier {
         protections = SkippedProtections(source: from.client, isCluster: true)
     }
 
+    func isTargetDeleted(_ job: Job) async throws -> Bool {
+        let description = try await client.call("DescribeSecret") { $0.member("SecretId", job.target) }
+        return description.json.map(SecretMetadata.init)?.isDeleted == true
+    }
+
     /// Adds what looks like a mistake in a job. Leaves out a job that ``copy(_:)`` refuses anyway.
     func addDoubts(about job: Job, to doubts: inout Doubts) async throws {
         // Otherwise no existing value can change.

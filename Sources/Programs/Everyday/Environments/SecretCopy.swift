@@ -96,6 +96,12 @@ struct SecretCopy: AsyncParsableCommand {
         for (index, job) in jobs.enumerated() {
             progress.update("Checking", done: index, of: jobs.count)
             try await copier.addDoubts(about: job, to: &doubts)
+            // A single secret cannot be copied in part.
+            if jobs.count > 1, try await copier.isTargetDeleted(job) {
+                doubts.add(
+                    "is scheduled for deletion; 'conclave secret restore' brings it back, and --force copies only "
+                        + "the others", at: job.label)
+            }
         }
         if options.isSourceOutdated {
             doubts.add(

@@ -20,6 +20,8 @@ struct RunAdvice: Encodable {
     var storedValuesDiffer = false
     /// Whether `--overwrite` would replace one of those values.
     var canOverwrite = false
+    /// Whether that needs `--force`, since it would remove a member.
+    var overwriteNeedsForce = false
     /// Whether one of them is kept because it rotates.
     var keepsRotatingSecrets = false
     /// Whether the import has refused a variable, so that a program should not be started yet.
@@ -68,7 +70,7 @@ struct RunAdvice: Encodable {
                 + (hasRefusedEmptyValues ? "\nTo keep empty values, give --write-project-file or --secret NAME." : "")
         }
         let replaced = keepsRotatingSecrets ? "those that do not rotate" : "them"
-        let remedy = canOverwrite ? "; --overwrite replaces \(replaced)" : ""
+        let remedy = canOverwrite ? "; --overwrite\(overwriteNeedsForce ? " --force" : "") replaces \(replaced)" : ""
         let heading =
             storedValuesDiffer
             ? "The stored values differ from the file's\(remedy). Start a program with the stored values:"
