@@ -32,6 +32,7 @@ pytestmark = [pytest.mark.about("kernel"), LONG]
 # The commands that create or open a node's keys or state, with their required arguments.
 NODE_COMMANDS = {
     "serve": "--listen 127.0.0.1:0 --peer-listen 127.0.0.1:0",
+    "check": "",
     "dev": "",
     "cluster recover": "",
     "kubernetes prepare": "",
