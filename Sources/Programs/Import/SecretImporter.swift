@@ -37,9 +37,10 @@ package struct SecretImporter {
         }
     }
 
-    /// Returns why ``importItem(_:)`` will refuse an item, if a limit or a scheduled deletion is the cause.
+    /// Returns why ``importItem(_:)`` will refuse an item, if a limit or a scheduled deletion is the cause. An empty
+    /// value is left out, since it stops no other item.
     mutating func foreseenRefusal(of item: ImportItem) async throws -> InvalidValue? {
-        guard case .success(let secret) = item.secret else { return nil }
+        guard !item.hasNoValue, case .success(let secret) = item.secret else { return nil }
         do throws(InvalidValue) { try Self.checkLimits(secret, name: item.name) } catch { return error }
         let description = try await cluster.call("DescribeSecret") { $0.member("SecretId", item.name) }
         return description.json?["DeletedDate"] == nil ? nil : Self.deletedError
