@@ -350,5 +350,6 @@ def test_calls_grow_linearly_and_need_only_a_grant(own_node, count):
 
     calls = wait_for(all_calls, 120, "the audit records", every=1)
     assert calls.pop("SearchSecrets") <= 3 * (count // 100 + 1)
-    per_secret = {"GetSecretValue": 3 * count, "DescribeSecret": count, "CreateSecret": count}
+    # A copy describes each target twice: it looks for deleted ones before its first write.
+    per_secret = {"GetSecretValue": 3 * count, "DescribeSecret": 2 * count, "CreateSecret": count}
     assert calls == {**per_secret, "ListMissingRights": 4}
