@@ -45,13 +45,13 @@ package struct ClusterVerify: ParsableCommand {
         func requestRepair(isConfirmed: Bool) throws -> RepairPlan {
             try node.send(RepairStatesRequest(source: source, isConfirmed: isConfirmed))
         }
-        func print(_ plan: RepairPlan) throws {
+        func show(_ plan: RepairPlan) throws {
             try CommandReport(plan, verbatim: ColouredText(plan.text)).print(as: node.format)
         }
         let plan = try requestRepair(isConfirmed: false)
-        if plan.replaced.isEmpty || !confirmation.isConfirmed { try print(plan) }
+        if plan.replaced.isEmpty || !confirmation.isConfirmed { try show(plan) }
         guard !plan.replaced.isEmpty, try confirmation.confirm(typing: "repair", node.format) else { return }
-        try print(requestRepair(isConfirmed: true))
+        try show(requestRepair(isConfirmed: true))
     }
 }
 

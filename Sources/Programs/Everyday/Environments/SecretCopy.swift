@@ -69,7 +69,7 @@ struct SecretCopy: AsyncParsableCommand {
                     let failure = CommandFailure(
                         "\(error)\n\(index) of \(jobs.count) secrets are done. "
                             + "Run the command again to go on with \(job.target).")
-                    if !report.entries.isEmpty { try await print(report, from, to) }
+                    if !report.entries.isEmpty { try await show(report, from, to) }
                     throw failure
                 }
                 report.entries += entries
@@ -78,7 +78,7 @@ struct SecretCopy: AsyncParsableCommand {
                     FileHandles.print(entries.map { report.line(for: $0, skippedPrefix: "without ") }.joined())
                 }
             }
-            try await print(report, from, to)
+            try await show(report, from, to)
             let results = Set(report.entries.map(\.result))
             return results.contains(.refused) ? 2 : results.contains(.different) ? 1 : 0
         }
@@ -111,7 +111,7 @@ struct SecretCopy: AsyncParsableCommand {
         return doubts
     }
 
-    private func print(_ report: ImportReport, _ from: SecretLocation, _ to: SecretLocation) async throws {
+    private func show(_ report: ImportReport, _ from: SecretLocation, _ to: SecretLocation) async throws {
         let format = options.common.format
         let denials = format == .text ? await report.denialText(source: from.client, target: to.client) : ""
         var warnings = options.warnings
