@@ -355,8 +355,10 @@ def test_recovery_from_a_lost_seal(make_cluster: Callable[..., ProductionCluster
     lose_seal()
     node.run(start_sealed)
     node.wait_until("sealed")
-    for share in cluster.shares.split():
-        node.run(enter_shares, typed=share)
+    *first_shares, last_share = cluster.shares.split()
+    for share in first_shares:
+        assert node.terminal.attempt(node.local(enter_shares), share).returncode == 2
+    node.run(enter_shares, typed=last_share)
     node.wait_until("ok").run(replace)
     node.run(check)
     node.run("sudo systemctl restart conclave\n")

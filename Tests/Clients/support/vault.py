@@ -115,9 +115,8 @@ class Import:
             "VAULT_TOKEN": TOKEN,
             **{name: str(value) for name, value in environment.items()},
         }
-        done = conclave(
-            "import", "vault", "--mount", "kv", "--prefix", prefix, "--format", "json", *options, **variables
-        )
+        mount = () if "--mount" in options else ("--mount", "kv")
+        done = conclave("import", "vault", *mount, "--prefix", prefix, "--format", "json", *options, **variables)
         assert MARKER not in done.stdout + done.stderr
         self.status = done.returncode
         self.stderr = done.stderr
