@@ -53,6 +53,17 @@ def connect(node: Node, entrance: str, source: str = "127.0.0.1") -> socket.sock
     return context.wrap_socket(plain)
 
 
+def fill(node: Node, entrance: str, stack: ExitStack) -> list[socket.socket]:
+    """Opens enough silent connections to fill the entrance."""
+    # The API's crowd queues for a paused node. On a busy machine, its first would otherwise time out before its last came.
+    if entrance == "api":
+        node.pause()
+    try:
+        return [stack.enter_context(connect(node, entrance)) for _ in range(ENTRANCES[entrance][2])]
+    finally:
+        node.resume()
+
+
 def dropped_count(node: Node, listener: str, reason: str) -> float:
     return metrics(node)[f'conclave_connections_dropped_total{{listener="{listener}",reason="{reason}"}}']
 
@@ -78,7 +89,7 @@ def test_oldest_silent_connection_of_the_largest_address_makes_room(make_node, e
     node = make_node(peer_address=f"127.0.0.1:{free_ports(1)[0]}").start(options=[*WATCHED, "--event-loops", "1"])
     with ExitStack() as stack:
         bystander = stack.enter_context(connect(node, entrance, "127.0.0.2"))
-        silent = [stack.enter_context(connect(node, entrance)) for _ in range(count)]
+        silent = fill(node, entrance, stack)
         # The ops port has several event loops, which may register connections out of order.
         oldest = silent[: count // 2 if entrance == "ops" else 1]
         wait_for(lambda: any(map(is_closed_by_peer, oldest)), 20, "the oldest connection to be closed")
@@ -109,8 +120,7 @@ def test_a_crowd_beyond_the_handshake_limit_waits_in_the_kernel_until_it_speaks(
             return held >= {connection.getsockname()[1] for connection in silent}
 
     with ExitStack() as stack:
-        for _ in range(count):
-            stack.enter_context(connect(node, "api"))
+        fill(node, "api", stack)
         wait_for(lambda: dropped_count(node, "api", reason), 20, "the limit to be reached")
         node.connect().close()
         # The kernel holds a connection for only three seconds, which a busy machine can miss.
