@@ -303,7 +303,8 @@ def test_token_from_before_a_json_secret_reads_it_or_stays_in_view(window, node,
     console.press(f"Create token for prod/{app}/", "Create token")
     console.assert_text(f"conclave run --secret prod/{app} --")
     token = take_token(console)
-    folder_only = Token.parse(create_token(node, "--read", f"prod/{app}/*")).key_id
+    # The name keeps the user on the first page, before those to whom other tests have given all of prod/.
+    folder_only = Token.parse(create_token(node, "--read", f"prod/{app}/*", user=new_name("a0"))).key_id
     sm.create_secret(Name=f"prod/{app}", SecretString='{"API_KEY": "prod"}')
     assert api_key(token, "--secret", f"prod/{app}") == "prod"
     console.go("environments", "access", folders=f"prod/{app}/")
