@@ -172,9 +172,8 @@ def test_undo_and_restore_understand_selections(backed_up):
     mistyped = conclave(*undo_arguments(node, since, "--yes", "--principal", caller, "--principal", caller + "x"))
     assert mistyped.returncode == 1 and f"no change is known to be by {caller}x," in mistyped.stderr
     assert conclave(*undo_arguments(node, since, "--dry-run")).stdout.endswith("Dry run: nothing was changed.\n")
-    assert "no name starts with 'A/'" in refusal(
-        conclave(*undo_arguments(node, since, "--yes", "--prefix=b/", "--prefix=c/", "--prefix=A/"))
-    )
+    unmatched = conclave(*undo_arguments(node, since, "--yes", "--prefix=b/", "--prefix=c/", "--prefix=A/"))
+    assert unmatched.returncode == 1 and "no name starts with 'A/'" in unmatched.stderr
     assert node.client().get_secret_value(SecretId="b/x")["SecretString"] == "bad"
     for prefix, reason in ("a/,b/", "repeat --prefix"), ("*", "is empty"), ("ssm:", "is empty"):
         assert reason in conclave(*undo_arguments(node, since, "--prefix", prefix)).stderr
