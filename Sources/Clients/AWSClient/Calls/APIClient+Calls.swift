@@ -15,7 +15,8 @@ extension APIClient {
     /// Whether an operation changes nothing and carries no value. An operation that is not listed counts as a write.
     static func isRead(_ operation: String) -> Bool {
         ["Get", "BatchGet", "List", "Describe", "Search"].contains { operation.hasPrefix($0) }
-            || ["ExplainAccess", "LookupEvents", "PlanAccessGrants", "WatchSecrets"].contains(operation)
+            || ["CompareSecretAccess", "ExplainAccess", "LookupEvents", "PlanAccessGrants", "WatchSecrets"].contains(
+                operation)
     }
 
     /// Whether an operation is always safe to repeat. Callers give CreateSecret and PutSecretValue a
