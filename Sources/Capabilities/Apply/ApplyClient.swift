@@ -1,8 +1,8 @@
 internal import AWSClient
+internal import AccessGrants
 internal import Backups
 internal import CommandLine
 internal import Crypto
-internal import Explain
 internal import HTTPClient
 internal import Identities
 internal import JSON

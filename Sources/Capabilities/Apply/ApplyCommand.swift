@@ -1,4 +1,5 @@
 internal import AWSClient
+internal import AccessGrants
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto

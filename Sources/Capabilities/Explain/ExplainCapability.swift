@@ -10,14 +10,13 @@ package struct ExplainCapability: SimpleCapability {
     package static var services: [Service] {
         [
             .adminQueries(ExplainAccess.self).servingFailover(), .adminQueries(ListSecretAccess.self),
-            .conclavePermissionCheck, .accessGrants,
-            .requestableNames,
+            .conclavePermissionCheck, .requestableNames,
         ]
     }
     package static var auditActions: [any DocumentedAuditAction] { [] }
     package static var findingCodes: [any FindingCode] { ExplainFindingCode.allCases }
-    package static var limits: [LimitSection] { ExplainLimits.sections }
-    package static var commands: [any ParsableCommand.Type] { [AccessCommands.self] }
+    package static var limits: [LimitSection] { [] }
+    package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 
     package static var adminRequests: [any AdminRequest.Type] {

@@ -1,37 +1,37 @@
 internal import Identities
 internal import KMS
-internal import LMDB
-internal import Policies
+package import LMDB
+package import Policies
 internal import Secrets
-internal import State
+package import State
 
 /// A policy read from a table row.
-struct PolicyInRow {
-    let policy: Policy
+package struct PolicyInRow {
+    package let policy: Policy
     /// How sentences refer to the policy, such as `its trust policy`.
-    let label: String
+    package let label: String
     /// The identity or key that has the policy; nil if the row does not identify it.
-    var owner: Owner?
+    package var owner: Owner?
     /// The stored document of a key or secret.
-    var text: String?
+    package var text: String?
 
-    struct Owner: Hashable {
-        let account: AccountID
-        let arn: String
+    package struct Owner: Hashable {
+        package let account: AccountID
+        package let arn: String
     }
 }
 
 /// A state table whose rows contain policies.
-protocol PolicyTable {
+package protocol PolicyTable {
     static var table: TableDescription { get }
     static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws
         -> [PolicyInRow]
 }
 
-enum IdentityPolicies: PolicyTable {
-    static var table: TableDescription { .identities }
+package enum IdentityPolicies: PolicyTable {
+    package static var table: TableDescription { .identities }
 
-    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws
+    package static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws
         -> [PolicyInRow]
     {
         let accountByteCount = MemoryLayout<UInt64>.size
@@ -48,10 +48,10 @@ enum IdentityPolicies: PolicyTable {
     }
 }
 
-enum KeyPolicies: PolicyTable {
-    static var table: TableDescription { .keys }
+package enum KeyPolicies: PolicyTable {
+    package static var table: TableDescription { .keys }
 
-    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws
+    package static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws
         -> [PolicyInRow]
     {
         // The policy of Parameter Store's default key is fixed, and opens nothing by itself.
@@ -66,10 +66,10 @@ enum KeyPolicies: PolicyTable {
     }
 }
 
-enum SecretPolicies: PolicyTable {
-    static var table: TableDescription { .policies }
+package enum SecretPolicies: PolicyTable {
+    package static var table: TableDescription { .policies }
 
-    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws
+    package static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws
         -> [PolicyInRow]
     {
         guard let text = try store.open(store.tables.policies, key: key.span.bytes, in: txn),

@@ -125,9 +125,9 @@ struct QueriedAction {
     /// A second action that the call always needs on the same resource. It mirrors
     /// ``Operation/additionalPermissions(_:_:)`` of the operation.
     var additionalAction: String? {
-        if operation is PutAccessGrant.Type { return PutAccessGrant.iamActions[0] }
-        if operation is DeleteAccessGrant.Type { return DeleteAccessGrant.iamActions[0] }
-        if action.name == "conclave:ApplyAccessGrant" { return "conclave:\(ListAccessGrants.name)" }
+        if action.name == "conclave:PutAccessGrant" { return "iam:PutRolePolicy" }
+        if action.name == "conclave:DeleteAccessGrant" { return "iam:DeleteRolePolicy" }
+        if action.name == "conclave:ApplyAccessGrant" { return "conclave:ListAccessGrants" }
         if operation is ValidateResourcePolicy.Type { return "secretsmanager:\(PutResourcePolicy.name)" }
         return operation is AssociateCrossAccountReplica.Type ? "secretsmanager:\(GetSecretValue.name)" : nil
     }

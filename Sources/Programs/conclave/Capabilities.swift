@@ -1,4 +1,5 @@
 internal import API
+internal import AccessGrants
 internal import AccessRequests
 internal import Apply
 internal import ArgumentParser
@@ -46,6 +47,7 @@ extension Conclave: Program, SecretObserverProvider, ParameterObserverProvider, 
             SignInCapability.self,
             AccessRequestsCapability.self,
             ExplainCapability.self,
+            AccessGrantsCapability.self,
             ExposureCapability.self,
             ConsoleCapability.self,
             KubernetesCapability.self,

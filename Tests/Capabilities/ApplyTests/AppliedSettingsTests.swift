@@ -3,6 +3,7 @@ import Notifications
 import SignIn
 import Testing
 
+@testable import AccessGrants
 @testable import Apply
 
 /// No file gives back what somebody has taken from sign-in, the providers or the receivers by hand.

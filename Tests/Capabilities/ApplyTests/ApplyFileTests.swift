@@ -3,6 +3,7 @@ import CommandLine
 import Providers
 import Testing
 
+@testable import AccessGrants
 @testable import Apply
 
 struct ApplyFileTests {

@@ -3,6 +3,7 @@ import SignIn
 import State
 import Testing
 
+@testable import AccessGrants
 @testable import Apply
 @testable import Identities
 @testable import Providers

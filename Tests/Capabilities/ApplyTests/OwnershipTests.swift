@@ -1,8 +1,8 @@
-import Explain
 import IAM
 import Identities
 import Testing
 
+@testable import AccessGrants
 @testable import Apply
 
 struct OwnershipTests {

@@ -3,6 +3,7 @@ import SeededRandom
 import SignIn
 import Testing
 
+@testable import AccessGrants
 @testable import Apply
 
 struct RandomFileTests {

@@ -1,9 +1,9 @@
-import Explain
 import IAM
 import Identities
 import State
 import Testing
 
+@testable import AccessGrants
 @testable import Apply
 
 /// No file gives back what somebody has taken by hand.

@@ -1,3 +1,4 @@
+internal import AccessGrants
 internal import Backups
 internal import CommandLine
 internal import Identities

@@ -1,3 +1,4 @@
+internal import AccessGrants
 internal import AccessRequests
 internal import CommandLine
 internal import Identities
@@ -56,21 +57,6 @@ extension DeclaredGrant {
                 ?? GrantShapes.approvalSecondsDefault,
             rotateAfter: try entry.flag("rotate-after") ? true : nil,
             showNames: try entry.flag("show-names") ? true : nil)
-    }
-
-    /// The fields that select a repository's jobs.
-    var jobFields: [Field] {
-        [Field("issuer", kind.isRepository ? issuer : nil), Field("branch", branch), Field("environment", environment)]
-            .compactMap { $0 }
-    }
-
-    var terms: [Field] {
-        [
-            Field("repository-id", repositoryId), Field("require-mfa", flag: requireMfa),
-            Field("approvers", list: approval?.teams ?? []), Field("approver-person", list: approval?.people ?? []),
-            Field("max-duration", approval.map { DurationText.text($0.maxSeconds) }),
-            Field("rotate-after", flag: approval?.rotateAfter), Field("show-names", flag: approval?.showNames),
-        ].compactMap { $0 }
     }
 
     /// The right comes last, so that a file that is cut between lines has no grant without its terms.

@@ -1,4 +1,5 @@
 internal import API
+internal import AccessGrants
 internal import Backups
 internal import CommandLine
 internal import Notifications

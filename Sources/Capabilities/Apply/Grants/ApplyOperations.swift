@@ -1,5 +1,6 @@
 internal import API
 internal import Access
+internal import AccessGrants
 internal import AuditRecords
 internal import CommandLine
 internal import Crypto
@@ -12,12 +13,12 @@ internal import SignIn
 internal import State
 
 extension Service {
-    /// The part of the service `conclave` that uses ``GrantEditor``. It reaches only the caller's account.
+    /// The part of the service `conclave` that applies the grants of a file. It reaches only the caller's account.
     static let apply = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."),
-        operations: [PlanAccessGrants.self, ApplyAccessGrant.self, EditPolicyGrant.self], writeMode: .serialized,
+        operations: [PlanAccessGrants.self, ApplyAccessGrant.self], writeMode: .serialized,
         answersWritesEarly: true,
-        recordedParameters: RecordedParameters("RoleName UserName GroupName Right Pattern RemovePolicyName"),
+        recordedParameters: RecordedParameters(""),
         secretMembers: [], requiredComponents: []
     ).servingFailover()
 }

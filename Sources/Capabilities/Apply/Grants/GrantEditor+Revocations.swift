@@ -1,5 +1,5 @@
+internal import AccessGrants
 internal import CommandLine
-internal import Explain
 internal import Identities
 internal import Providers
 

@@ -1,6 +1,6 @@
+internal import AccessGrants
 internal import AccessRequests
 internal import CommandLine
-internal import Explain
 internal import IAM
 internal import Identities
 internal import SignIn

@@ -1,6 +1,6 @@
 internal import API
+internal import AccessGrants
 internal import CommandLine
-internal import Explain
 internal import IAM
 internal import Identities
 internal import Providers

@@ -1,3 +1,4 @@
+internal import AccessGrants
 internal import Encodings
 internal import IAM
 internal import Identities

@@ -1,7 +1,7 @@
-internal import CommandLine
 internal import API
+internal import AccessGrants
 internal import AuditRecords
-internal import Explain
+internal import CommandLine
 internal import IAM
 internal import Identities
 internal import Notifications

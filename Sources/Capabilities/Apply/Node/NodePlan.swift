@@ -1,3 +1,4 @@
+internal import AccessGrants
 internal import Backups
 internal import Notifications
 internal import Providers

@@ -1,3 +1,4 @@
+internal import AccessGrants
 internal import Backups
 internal import Crypto
 internal import Encodings

@@ -1,3 +1,4 @@
+internal import AccessGrants
 internal import Providers
 
 /// The rules of ownership, which are the same for grants, providers and receivers.

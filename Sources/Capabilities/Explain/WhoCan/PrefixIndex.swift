@@ -1,14 +1,14 @@
-internal import Identities
+package import Identities
 
 /// Finds the patterns that may match a name or overlap another pattern, without comparing all pairs. Each value is
 /// stored under its pattern's literal prefix: the text before the first wildcard or variable.
-struct PrefixIndex<Value> {
+package struct PrefixIndex<Value> {
     private let allValues: [Value]
     private let positionsByPrefix: [[UInt8]: [Int]]
     private let sortedPrefixes: [[UInt8]]
     private let prefixLengths: Set<Int>
 
-    init(entries: [(prefix: [UInt8], value: Value)] = []) {
+    package init(entries: [(prefix: [UInt8], value: Value)] = []) {
         allValues = entries.map { $0.value }
         positionsByPrefix = Dictionary(grouping: entries.indices) { entries[$0].prefix }
         sortedPrefixes = positionsByPrefix.keys.sorted { $0.lexicographicallyPrecedes($1) }
@@ -16,13 +16,13 @@ struct PrefixIndex<Value> {
     }
 
     /// Returns the values under any prefix of the text, in the order of the entries.
-    func values(for text: String) -> [Value] {
+    package func values(for text: String) -> [Value] {
         let bytes = Array(text.utf8)
         return stored(under: shorterPrefixes(of: bytes) + [bytes])
     }
 
     /// Returns the values under any prefix or extension of `prefix`, in the order of the entries.
-    func values(overlapping prefix: [UInt8]) -> [Value] {
+    package func values(overlapping prefix: [UInt8]) -> [Value] {
         let longer = sortedPrefixes[firstPosition(notBefore: prefix)...].prefix { $0.starts(with: prefix) }
         return stored(under: shorterPrefixes(of: prefix) + Array(longer))
     }
@@ -48,12 +48,14 @@ struct PrefixIndex<Value> {
 }
 
 extension PrefixIndex where Value == AccessGrant {
-    init(grants: [AccessGrant]) { self.init(entries: grants.map { (prefix: $0.literalPrefix, value: $0) }) }
+    package init(grants: [AccessGrant]) { self.init(entries: grants.map { (prefix: $0.literalPrefix, value: $0) }) }
 }
 
 extension AccessGrant {
     /// The test of ``PrefixIndex/values(overlapping:)``, for one pair.
-    func mayOverlap(_ other: AccessGrant) -> Bool { zip(literalPrefix, other.literalPrefix).allSatisfy { $0 == $1 } }
+    package func mayOverlap(_ other: AccessGrant) -> Bool {
+        zip(literalPrefix, other.literalPrefix).allSatisfy { $0 == $1 }
+    }
 
-    var literalPrefix: [UInt8] { Array(pattern.utf8.prefix { !"*?$".utf8.contains($0) }) }
+    package var literalPrefix: [UInt8] { Array(pattern.utf8.prefix { !"*?$".utf8.contains($0) }) }
 }

@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import CommandLine
+internal import Explain
 package import Identities
 internal import JSON
 

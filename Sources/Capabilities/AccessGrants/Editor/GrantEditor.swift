@@ -1,35 +1,40 @@
-internal import API
+package import API
 internal import CommandLine
 internal import Crypto
-internal import Explain
-internal import Identities
+package import Identities
 internal import JSON
 internal import Providers
-internal import SignIn
+package import SignIn
 
 /// Reads and changes the grants in a copy of an account. Planning and writing both use it, so a plan has passed every
 /// check of its writes. After an error, discard the copy.
-struct GrantEditor {
-    enum Lookup {
+package struct GrantEditor {
+    package enum Lookup {
         case editable(Managed<DeclaredGrant>?)
         /// Something that no file may touch has the grant's place. The reason continues the grant's label.
         case reserved(reason: String)
     }
 
-    var identities: AccountIdentities
-    let signIn: SignInSettings?
+    package var identities: AccountIdentities
+    package let signIn: SignInSettings?
     /// In seconds since 1970.
-    let now: Int64
+    package let now: Int64
     /// The permissions that `conclave access grant` and `revoke` would need for the changes so far.
-    var permissions: Set<GrantPermission> = []
+    package var permissions: Set<GrantPermission> = []
+
+    package init(identities: AccountIdentities, signIn: SignInSettings?, now: Int64) {
+        self.identities = identities
+        self.signIn = signIn
+        self.now = now
+    }
 
     /// Validates a grant, and returns it as the account would list it.
-    func normalized(_ grant: DeclaredGrant) throws -> DeclaredGrant {
+    package func normalized(_ grant: DeclaredGrant) throws -> DeclaredGrant {
         grant.kind.isForPeople ? DeclaredGrant(try makeAccessGrant(grant)) : try normalizedPolicyGrant(grant)
     }
 
     /// Returns the grants that a file could declare, sorted, and describes the others. Scans the account.
-    func list() -> (grants: [Managed<DeclaredGrant>], notes: [String]) {
+    package func list() -> (grants: [Managed<DeclaredGrant>], notes: [String]) {
         var (grants, notes) = listPolicyGrants()
         for grant in identities.allGrants where !grant.hasExpired(at: now) {
             if grant.expiresAt == nil {
@@ -43,12 +48,12 @@ struct GrantEditor {
     }
 
     /// Finds the grant that has the same key as a normalized one.
-    func lookUp(_ grant: DeclaredGrant) throws -> Lookup {
+    package func lookUp(_ grant: DeclaredGrant) throws -> Lookup {
         try grant.kind.isForPeople ? lookUpAccessGrant(grant) : lookUpPolicyGrant(grant)
     }
 
     /// Returns the grant with the same key as a normalized one, unless it is missing, timed or edited.
-    func presentGrant(like grant: DeclaredGrant) throws -> DeclaredGrant? {
+    package func presentGrant(like grant: DeclaredGrant) throws -> DeclaredGrant? {
         if case .editable(let present) = try lookUp(grant) { present?.item } else { nil }
     }
 
@@ -60,36 +65,20 @@ struct GrantEditor {
         return .editable(Managed(item: DeclaredGrant(stored), managedBy: stored.managedBy ?? []))
     }
 
-    /// Makes the change if the grant is still as the plan saw it. Repeating a change does nothing.
-    mutating func apply(_ change: Change<DeclaredGrant>) throws {
-        guard let grant = change.item, ManagedBy.isValid(change.new?.managedBy ?? []) else {
-            throw CommandFailure("a change needs a grant, and valid names of files")
-        }
-        guard try change.new == nil || change.changesOnlyOwners || normalized(grant) == grant,
-            case .editable(let current) = try lookUp(grant), current == change.old || current == change.new
-        else { throw CommandFailure("the grant or sign-in has changed since the plan was made") }
-        guard current != change.new else { return }
-        if change.new != nil, !change.changesOnlyOwners {
-            var check = RevocationCheck(self)
-            if let conflict = try check.conflict(of: grant) {
-                throw CommandFailure("the cluster has changed since the plan was made: the grant \(conflict.reason)")
-            }
-        }
-        if grant.kind.isForPeople { try changeAccessGrant(grant, change) } else { try changePolicyGrant(grant, change) }
+    package func arn(_ resource: String) -> String {
+        "arn:\(identities.partition):iam::\(identities.account):\(resource)"
     }
-
-    func arn(_ resource: String) -> String { "arn:\(identities.partition):iam::\(identities.account):\(resource)" }
 
     var newRoleID: String { UniqueID.make(.role, random: SecureRandom.bytes(UniqueID.randomByteCount)) }
 
     // MARK: Teams and people
 
-    func storedAccessGrant(_ grant: DeclaredGrant) throws -> AccessGrant? {
+    package func storedAccessGrant(_ grant: DeclaredGrant) throws -> AccessGrant? {
         identities.grant(matching: try lookupKey(of: grant))
     }
 
     /// Returns the grant without its terms.
-    func lookupKey(of grant: DeclaredGrant) throws -> AccessGrant {
+    package func lookupKey(of grant: DeclaredGrant) throws -> AccessGrant {
         AccessGrant(
             id: "", issuer: grant.issuer ?? "",
             grantee: .init(kind: grant.kind == .team ? .team : .person, name: grant.name), right: grant.right,
@@ -97,13 +86,13 @@ struct GrantEditor {
     }
 
     /// Notes the permissions of PutAccessGrant or DeleteAccessGrant.
-    mutating func requireForPeople(_ operation: String, _ actions: [String]) {
+    package mutating func requireForPeople(_ operation: String, _ actions: [String]) {
         let resources = ["*", arn("role/\(AccessGrant.roleName)")]
         permissions.insert(GrantPermission(action: operation, arn: "*"))
         for action in actions { permissions.formUnion(resources.map { .init(action: action, arn: $0) }) }
     }
 
-    private mutating func changeAccessGrant(_ grant: DeclaredGrant, _ change: Change<DeclaredGrant>) throws {
+    package mutating func changeAccessGrant(_ grant: DeclaredGrant, _ change: Change<DeclaredGrant>) throws {
         let roleARN = arn("role/\(AccessGrant.roleName)")
         if let stored = try storedAccessGrant(grant), let old = change.old?.item,
             change.new == nil || grant.dropsSafeguard(of: old)
@@ -119,7 +108,7 @@ struct GrantEditor {
     }
 
     /// Goes through the input of PutAccessGrant, so that both accept the same grants.
-    func makeAccessGrant(_ grant: DeclaredGrant) throws -> AccessGrant {
+    package func makeAccessGrant(_ grant: DeclaredGrant) throws -> AccessGrant {
         let input = JSONWriter.text { json in
             json.member(grant.kind == .team ? "Team" : "Person", grant.name)
             json.member("Right", grant.right.rawValue)
@@ -135,12 +124,12 @@ struct GrantEditor {
         return try AccessGrant(input: try JSONReader.read(input.utf8.span.bytes), signIn: signIn, at: now)
     }
 
-    static func apiError(for error: any Error) -> APIError {
+    package static func apiError(for error: any Error) -> APIError {
         error as? APIError ?? APIError(.invalidRequest, message(of: error))
     }
 
     /// Returns the sentence of an error that the editor has thrown.
-    static func message(of error: any Error) -> String {
+    package static func message(of error: any Error) -> String {
         switch error {
         case let error as APIError: error.message ?? "the grant is invalid"
         case let error as IdentityFailure: error.message ?? error.code.rawValue

@@ -1,12 +1,12 @@
 internal import AWSClient
 internal import CommandLine
-internal import IAM
+package import IAM
 internal import Identities
 
 /// The provider and the role behind the grants to a repository.
 extension GrantEditor {
     /// Returns nil unless the role exists, and is exactly what a grant to a repository creates.
-    func storedTrust(ofRole name: String) -> RepositoryTrust? {
+    package func storedTrust(ofRole name: String) -> RepositoryTrust? {
         guard let role = identities.roleAndTrustPolicy(ofRole: name)?.role, role.identity.arn == arn("role/\(name)")
         else { return nil }
         return RepositoryTrust(
@@ -30,7 +30,7 @@ extension GrantEditor {
         try identities.updateTrustPolicy(policy, ofRole: trust.roleName)
     }
 
-    func checkPin(of trust: RepositoryTrust) throws {
+    package func checkPin(of trust: RepositoryTrust) throws {
         guard let id = storedTrust(ofRole: trust.roleName)?.repositoryID, id != trust.repositoryID else { return }
         throw CommandFailure("the repository is pinned; write 'repository-id: \(id)', or first prune all its grants")
     }
@@ -42,7 +42,7 @@ extension GrantEditor {
         permissions.insert(GrantPermission(action: "iam:DeleteRole", arn: role.identity.arn))
     }
 
-    func hasProvider(of trust: RepositoryTrust) -> Bool {
+    package func hasProvider(of trust: RepositoryTrust) -> Bool {
         let audience = JobToken.audience(account: identities.account)
         return identities.openIDProvider(ofIssuer: trust.issuerURL)?.clientIDs.contains(audience) == true
     }

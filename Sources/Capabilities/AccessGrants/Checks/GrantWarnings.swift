@@ -1,4 +1,5 @@
 internal import API
+internal import Explain
 package import Identities
 package import SignIn
 internal import State

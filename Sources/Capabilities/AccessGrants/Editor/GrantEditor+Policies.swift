@@ -1,8 +1,7 @@
 internal import CommandLine
 internal import Crypto
-internal import Explain
 internal import IAM
-internal import Identities
+package import Identities
 internal import SignIn
 
 /// The grants to roles, users, groups and repositories, each of which is one IAM policy.
@@ -77,7 +76,7 @@ extension GrantEditor {
         return .editable(Managed(item: current, managedBy: identities.managedBy(ofPolicy: name, on: holder)))
     }
 
-    mutating func changePolicyGrant(_ grant: DeclaredGrant, _ change: Change<DeclaredGrant>) throws {
+    package mutating func changePolicyGrant(_ grant: DeclaredGrant, _ change: Change<DeclaredGrant>) throws {
         let holder = try holder(of: grant)
         let policy = try policy(of: grant)
         let trust = try grant.repositoryTrust()
@@ -137,17 +136,17 @@ extension GrantEditor {
     }
 
     /// Notes a permission such as `iam:PutRolePolicy`.
-    mutating func require(_ verb: String, on holder: PolicyHolder, policyARN: String? = nil) {
+    package mutating func require(_ verb: String, on holder: PolicyHolder, policyARN: String? = nil) {
         let holderARN = (try? identities.identity(of: holder).arn) ?? arn("\(holder.kindName)/\(holder.name)")
         permissions.insert(
             GrantPermission(action: GrantPermission.action(verb, on: holder), arn: holderARN, policyARN: policyARN))
     }
 
-    func holder(of grant: DeclaredGrant) throws -> PolicyHolder {
+    package func holder(of grant: DeclaredGrant) throws -> PolicyHolder {
         try PolicyHolder(kind: grant.kind.rawValue, name: grant.name) ?? .role(grant.repositoryTrust()?.roleName ?? "")
     }
 
-    func policy(of grant: DeclaredGrant) throws -> SecretGrant {
+    package func policy(of grant: DeclaredGrant) throws -> SecretGrant {
         try policy(grant.right, grant.pattern, for: holder(of: grant))
     }
 

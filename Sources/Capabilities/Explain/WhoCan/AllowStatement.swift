@@ -1,22 +1,22 @@
 internal import Encodings
-internal import Identities
+package import Identities
 internal import JSON
 
 /// An Allow statement of a policy. Only its text is examined, so a `Deny` or a condition may still prevent what
 /// it seems to allow.
-struct AllowStatement {
+package struct AllowStatement {
     /// The statement's one-based position in its policy.
-    let number: Int
+    package let number: Int
     private let json: JSONValue
 
-    static func all(in document: String) -> [AllowStatement] {
+    package static func all(in document: String) -> [AllowStatement] {
         let policy = try? JSONReader.read(document.utf8.span.bytes)
         return values(policy?["Statement"]).enumerated().map { AllowStatement(number: $0 + 1, json: $1) }
             .filter { $0.json["Effect"]?.text == "Allow" }
     }
 
     /// Whether the statement may allow reading some of a grant's secrets or parameters.
-    func mayAllowReading(_ grant: SecretGrant) -> Bool {
+    package func mayAllowReading(_ grant: SecretGrant) -> Bool {
         guard grant.pattern.isForParameters else {
             return allows("secretsmanager:GetSecretValue") && covers(grant.resourceARN)
         }
@@ -32,10 +32,10 @@ struct AllowStatement {
     }
 
     /// The actions and resources, such as `ssm:GetParameter on *`.
-    var summary: String { "\(list("Action")) on \(list("Resource"))\(conditionSuffix)" }
+    package var summary: String { "\(list("Action")) on \(list("Resource"))\(conditionSuffix)" }
 
     /// Like ``summary``, for a resource's own policy.
-    var actionSummary: String { list("Action") + conditionSuffix }
+    package var actionSummary: String { list("Action") + conditionSuffix }
 
     private var conditionSuffix: String { hasConditions ? ", under conditions" : "" }
 
@@ -50,23 +50,23 @@ struct AllowStatement {
 
     private func texts(_ name: String) -> [String]? { json[name].map { Self.values($0).compactMap(\.text) } }
 
-    func allows(_ action: String) -> Bool {
+    package func allows(_ action: String) -> Bool {
         func matches(_ pattern: String) -> Bool { Glob(pattern.lowercased()).overlaps(Glob(action.lowercased())) }
         return texts("Action")?.contains(where: matches) ?? !(texts("NotAction") ?? []).contains(where: matches)
     }
 
     /// Whether each of the statement's actions, in lower case and with its wildcards, passes the test.
-    func allowsOnly(_ isAccepted: (String) -> Bool) -> Bool {
+    package func allowsOnly(_ isAccepted: (String) -> Bool) -> Bool {
         texts("Action")?.allSatisfy { isAccepted($0.lowercased()) } ?? false
     }
 
-    func isLimited(toResource arn: String) -> Bool { texts("Resource") == [arn] }
+    package func isLimited(toResource arn: String) -> Bool { texts("Resource") == [arn] }
 
-    var hasConditions: Bool { json["Condition"] != nil }
+    package var hasConditions: Bool { json["Condition"] != nil }
 
     /// Whether the statement covers any secret that the ARN pattern matches. With `NotResource` it does, unless that
     /// lists this exact ARN.
-    func covers(_ arnPattern: String) -> Bool {
+    package func covers(_ arnPattern: String) -> Bool {
         guard let resources = texts("Resource") else { return texts("NotResource")?.contains(arnPattern) != true }
         // Fields that a short ARN omits match everything.
         return resources.contains { resource in
@@ -78,7 +78,7 @@ struct AllowStatement {
 
     /// Whether this statement of a secret's policy names the user or role, one of the role's sessions, or everybody.
     /// Naming the account grants nothing by itself.
-    func namesPrincipal(_ arn: String) -> Bool {
+    package func namesPrincipal(_ arn: String) -> Bool {
         guard let principal = json["Principal"] else { return true }
         let sessionARNInfix = ARN(arn).flatMap {
             $0.resource.hasPrefix("role/") ? ":\($0.account):assumed-role/\($0.resourcePath.last ?? "")/" : nil

@@ -1,4 +1,4 @@
-"""Fixtures for the tests of `conclave access`."""
+"""Fixtures for the tests of `conclave access grant`."""
 
 from __future__ import annotations
 

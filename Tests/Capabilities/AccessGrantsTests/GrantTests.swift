@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Explain
+@testable import AccessGrants
 @testable import Identities
 
 @Suite("Predefined grants")

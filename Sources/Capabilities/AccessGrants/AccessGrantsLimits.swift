@@ -1,7 +1,7 @@
 internal import Operator
 
 /// This capability's limits, for docs/reference/limits.md.
-enum ExplainLimits {
+enum AccessGrantsLimits {
     static let sections = [
         LimitSection(
             "Accounts and identities",

@@ -1,4 +1,5 @@
 package import API
+internal import Explain
 package import Identities
 internal import LMDB
 internal import Policies

@@ -1,3 +1,4 @@
+internal import Explain
 internal import Identities
 internal import KMS
 internal import LMDB

@@ -1,12 +1,21 @@
 internal import API
 internal import Access
 internal import AuditRecords
-internal import Explain
 internal import IAM
 internal import Identities
 internal import JSON
 internal import Policies
 internal import State
+
+extension Service {
+    /// The part of the service `conclave` that manages grants to roles, users and groups.
+    static let policyGrants = Service(
+        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [EditPolicyGrant.self],
+        writeMode: .serialized, answersWritesEarly: true,
+        recordedParameters: RecordedParameters("RoleName UserName GroupName Right Pattern RemovePolicyName"),
+        secretMembers: [], requiredComponents: []
+    ).servingFailover()
+}
 
 /// Gives, removes or replaces a grant to a role, user or group in one write, for `conclave access` and the console.
 ///

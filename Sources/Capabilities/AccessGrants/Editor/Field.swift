@@ -2,43 +2,43 @@ internal import Crypto
 internal import Encodings
 
 /// A key of the file with its value, for exports and plans.
-struct Field {
-    let key: String
+package struct Field {
+    package let key: String
     /// The value as YAML. Only a certificate has several lines.
-    let yaml: String
+    package let yaml: String
 
-    init?(_ key: String, _ text: String?) {
+    package init?(_ key: String, _ text: String?) {
         guard let text else { return nil }
         self.key = key
         yaml = Self.scalar(text)
     }
 
-    init?(_ key: String, list: [String]) {
+    package init?(_ key: String, list: [String]) {
         guard !list.isEmpty else { return nil }
         self.key = key
         yaml = list.count == 1 ? Self.scalar(list[0]) : "[\(list.map(Self.scalar).joined(separator: ", "))]"
     }
 
-    init?(_ key: String, flag: Bool?, default defaultValue: Bool = false) {
+    package init?(_ key: String, flag: Bool?, default defaultValue: Bool = false) {
         guard let flag, flag != defaultValue else { return nil }
         self.key = key
         yaml = "\(flag)"
     }
 
-    init?(certificates: String?) {
+    package init?(certificates: String?) {
         guard let certificates else { return nil }
         key = "ca"
         yaml = "|" + certificates.split(whereSeparator: \.isNewline).map { "\n  \($0)" }.joined()
     }
 
     /// The value in one line.
-    var summary: String {
+    package var summary: String {
         key == "ca" ? "certificates \(SHA256.hash(yaml.utf8.span.bytes).hex.prefix(12))" : yaml
     }
 
-    var lines: [String] { "\(key): \(yaml)".split(separator: "\n").map(String.init) }
+    package var lines: [String] { "\(key): \(yaml)".split(separator: "\n").map(String.init) }
 
-    static func differences(from old: [Field], to new: [Field]) -> [String] {
+    package static func differences(from old: [Field], to new: [Field]) -> [String] {
         var seen: Set<String> = []
         return (old + new).map(\.key).filter { seen.insert($0).inserted }.compactMap { key in
             let before = old.first { $0.key == key }

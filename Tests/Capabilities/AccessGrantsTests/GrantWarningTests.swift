@@ -2,7 +2,7 @@ import Access
 import State
 import Testing
 
-@testable import Explain
+@testable import AccessGrants
 @testable import Identities
 @testable import SignIn
 

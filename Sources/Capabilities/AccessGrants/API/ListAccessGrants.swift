@@ -1,6 +1,7 @@
 internal import API
 internal import AccessRequests
 internal import Encodings
+internal import Explain
 internal import Exposure
 internal import IAM
 internal import Identities

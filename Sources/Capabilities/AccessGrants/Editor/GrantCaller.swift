@@ -1,14 +1,20 @@
-internal import API
+package import API
 internal import Access
-internal import Identities
+package import Identities
 internal import Policies
 
 /// A permission that a change of grants needs.
-struct GrantPermission: Hashable {
+package struct GrantPermission: Hashable {
     let action: String
     let arn: String
     /// The value of `iam:PolicyARN`.
-    var policyARN: String?
+    let policyARN: String?
+
+    package init(action: String, arn: String, policyARN: String? = nil) {
+        self.action = action
+        self.arn = arn
+        self.policyARN = policyARN
+    }
 
     /// Returns an action such as `iam:PutRolePolicy`.
     static func action(_ verb: String, on holder: PolicyHolder) -> String {
@@ -70,7 +76,9 @@ extension Call {
     }
 
     /// Throws unless the caller may make the editor's changes to `old`, and can still apply a file afterwards.
-    func authorize(_ editor: GrantEditor, since old: AccountIdentities, previewDeadline: ContinuousClock.Instant? = nil)
+    package func authorize(
+        _ editor: GrantEditor, since old: AccountIdentities, previewDeadline: ContinuousClock.Instant? = nil
+    )
         throws(APIError)
     {
         guard !editor.permissions.isEmpty else { return }
