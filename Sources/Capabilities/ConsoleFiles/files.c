@@ -339,6 +339,9 @@ static const ConsoleFile files[] = {
     {"environments/next-steps.js", (Text){
         #embed "pages/environments/next-steps.js" suffix(, 0)
     }},
+    {"environments/protection.js", (Text){
+        #embed "pages/environments/protection.js" suffix(, 0)
+    }},
     {"environments/reading.js", (Text){
         #embed "pages/environments/reading.js" suffix(, 0)
     }},

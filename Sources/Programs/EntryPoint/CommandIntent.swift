@@ -64,7 +64,7 @@ package struct CommandIntent: Encodable, Sendable {
         Self(
             "rename a secret", keywords: "rename move mv",
             [
-                "secret copy": "First copy it. Older versions, tags, policy and rotation are not copied.",
+                "secret copy": "First copy it. Older versions, tags, Allows and rotation are not copied.",
                 "secret delete": "Then, once its readers use the new name, delete the old one.",
             ]),
         Self(

@@ -12,7 +12,6 @@ struct AWSSource: ImportSource {
 
     private var client: APIClient
     private let includesHistory: Bool
-    private var protections: SkippedProtections
     private var page: ArraySlice<JSONValue> = []
     private var pageToken: String?
     private var isLastPage = false
@@ -20,7 +19,6 @@ struct AWSSource: ImportSource {
     init(_ client: APIClient, includesHistory: Bool) {
         self.client = client
         self.includesHistory = includesHistory
-        protections = SkippedProtections(source: client)
     }
 
     mutating func next() async throws(ClientFailure) -> ImportItem? {
@@ -32,9 +30,13 @@ struct AWSSource: ImportSource {
         guard let name = secret["Name"]?.text else {
             throw ClientFailure("\(client.settings.endpoint.url) lists a secret without a name")
         }
-        var item = ImportItem(name: name, try await read(secret, id: secret["ARN"]?.text ?? name))
+        let id = secret["ARN"]?.text ?? name
+        var item = ImportItem(name: name, try await read(secret, id: id))
         item.mayRotateAtSource = true
-        if case .success = item.secret { item.skipped = try await protections.find(of: secret) }
+        if case .success = item.secret {
+            item.protections = SourceProtections(
+                keyID: secret["KmsKeyId"]?.text, policy: try await .init(of: id, using: client))
+        }
         return item
     }
 

@@ -30,9 +30,11 @@ package struct ImportCommands: AsyncParsableCommand {
             abstract:
                 "Import all secrets or parameters of an account and region, with versions, labels, tags and descriptions.",
             discussion: """
-                Labelled versions keep their labels and IDs. The import skips and names resource policies and KMS \
-                keys. It also skips tags that start with aws:, the pending version of a rotation, and secrets that are \
-                scheduled for deletion.
+                Labelled versions keep their labels and IDs. The import skips tags that start with aws:, the \
+                pending version of a rotation, and secrets that are scheduled for deletion.
+
+                Resource policies and KMS keys cannot be imported, so a secret that has one is refused. First create it \
+                in the cluster with its own policy and key, and without a value; or add --drop-protection.
 
                 Example:
                   conclave import aws --from-endpoint-url https://secretsmanager.us-east-1.amazonaws.com --from-region us-east-1 --from-profile old --dry-run
@@ -53,6 +55,8 @@ package struct ImportCommands: AsyncParsableCommand {
         var history = false
         @Flag(help: "Import the parameters of Parameter Store instead of the secrets, always with their history.")
         var parameters = false
+        @Flag(help: "Import a value even if it loses its resource policy or KMS key.")
+        var dropProtection = false
         @OptionGroup var target: TargetOptions
 
         /// AWS has a separate host for each service, and the wrong one returns an error that does not explain the
@@ -77,8 +81,10 @@ package struct ImportCommands: AsyncParsableCommand {
                 endpoint: endpoint, region: region, caFile: fromCaBundle, identity: identity)
             let source = APIClient(
                 settings, retryPolicy: .bulk, unknownCAAdvice: "give its authority with --from-ca-bundle")
-            if parameters { return try await target.importAll(parameters: ParameterSource(source)) }
-            try await target.importAll(AWSSource(source, includesHistory: history))
+            if parameters {
+                return try await target.importAll(parameters: ParameterSource(source), dropsProtection: dropProtection)
+            }
+            try await target.importAll(AWSSource(source, includesHistory: history), dropsProtection: dropProtection)
         }
     }
 

@@ -13,6 +13,8 @@ package struct ImportedSecret {
     }
 
     var description: String?
+    /// A KMS key of the cluster, for a new secret.
+    var keyID: String?
     var tags: [(key: String, value: String)] = []
     /// The versions that have labels.
     var versions: [Version]
@@ -40,8 +42,8 @@ package struct ImportedSecret {
 struct ImportItem {
     let name: String
     let secret: Result<ImportedSecret, InvalidValue>
-    /// See ``ImportReport/Entry/skipped``.
-    var skipped: [String] = []
+    /// Nil if the source has neither keys nor policies.
+    var protections: SourceProtections?
     /// Whether this is the JSON secret of `--secret`.
     var isWholeFile = false
     /// Whether the source is a Secrets Manager, which may still be the one that rotates the password.

@@ -26,7 +26,7 @@ package struct ImportReport: Encodable {
 
         let name: String
         package let result: Result
-        var reason: String?
+        package var reason: String?
         /// What the source has and the copy lacks, such as "its resource policy".
         package var skipped: [String]?
         /// Whether the secret is different, and `--overwrite` would not replace it either.
@@ -34,10 +34,11 @@ package struct ImportReport: Encodable {
         /// Whether the secret is different, and `--overwrite` would replace it only with `--force`.
         var overwriteNeedsForce = false
 
-        package init(name: String, result: Result, reason: String? = nil) {
+        package init(name: String, result: Result, reason: String? = nil, skipped: [String] = []) {
             self.name = name
             self.result = result
             self.reason = reason
+            self.skipped = skipped.isEmpty ? nil : skipped
         }
     }
 

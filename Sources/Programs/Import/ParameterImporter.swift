@@ -8,6 +8,7 @@ struct ParameterImporter {
     var cluster: APIClient
     let isDryRun: Bool
     let overwrites: Bool
+    let dropsProtection: Bool
 
     /// - Throws: ``ClientFailure`` if the cluster does not respond, or cannot store parameters yet.
     mutating func importItem(_ parameter: Result<ImportedParameter, InvalidValue>, named name: String) async throws
@@ -30,6 +31,8 @@ struct ParameterImporter {
             return ImportReport.Entry(name: name, result: .different, reason: reason)
         }
         if plan.isEmpty { return ImportReport.Entry(name: name, result: .equal) }
+        let lost = plan.lostKeys(after: existingVersions.last).map(SourceProtections.phrase(forKey:))
+        guard lost.isEmpty || dropsProtection else { throw InvalidValue(SourceProtections.refusal(losing: lost)) }
         if isDryRun {
             try await probePermissions(plan, of: parameter, name, isNew: existingVersions.isEmpty)
         } else {
@@ -38,7 +41,8 @@ struct ParameterImporter {
         return ImportReport.Entry(
             name: name,
             result: existingVersions.isEmpty ? .created : plan.conflicts.isEmpty ? .completed : .overwritten,
-            reason: plan.versionOffset.flatMap { $0 > 0 ? "its version \($0 + 1) is version 1 in the cluster" : nil })
+            reason: plan.versionOffset.flatMap { $0 > 0 ? "its version \($0 + 1) is version 1 in the cluster" : nil },
+            skipped: lost)
     }
 
     private mutating func execute(

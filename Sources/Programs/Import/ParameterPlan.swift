@@ -54,6 +54,13 @@ struct ParameterPlan {
         }
     }
 
+    /// Returns the source's KMS keys whose versions would come under the cluster's default key. A write keeps the key of
+    /// the version before it, which only a SecureString has.
+    func lostKeys(after newest: ImportedParameterVersion?) -> [String] {
+        let unprotected = writes.drop { newest?.ownKey != nil && $0.type == "SecureString" }
+        return Set(unprotected.compactMap(\.ownKey)).sorted()
+    }
+
     private mutating func planLabels(
         labelsOf version: ImportedParameterVersion, existingVersions: [ImportedParameterVersion], isNewest: Bool
     ) {

@@ -13,6 +13,8 @@ struct ImportedParameterVersion {
     var allowedPattern: String?
     var dataType: String?
     var hasPolicies = false
+    /// The KMS key, unless it is the default one.
+    var ownKey: String?
 
     func matchesTypeAndValue(of other: ImportedParameterVersion) -> Bool { type == other.type && value == other.value }
 }
@@ -42,7 +44,7 @@ struct ParameterSource {
     /// - Returns: Nil at the end.
     /// - Throws: ``ClientFailure`` if the remaining parameters cannot be read either.
     mutating func next() async throws(ClientFailure) -> (
-        name: String, parameter: Result<ImportedParameter, InvalidValue>, skippedKey: String?
+        name: String, parameter: Result<ImportedParameter, InvalidValue>
     )? {
         while page.isEmpty {
             if isLastPage { return nil }
@@ -52,7 +54,7 @@ struct ParameterSource {
         guard let name = metadata["Name"]?.text else {
             throw ClientFailure("\(client.settings.endpoint.url) lists a parameter without a name")
         }
-        return (name, try await read(name, metadata), SkippedProtections.customKey(metadata["KeyId"]))
+        return (name, try await read(name, metadata))
     }
 
     private mutating func fetchNextPage() async throws(ClientFailure) {
@@ -116,7 +118,8 @@ extension APIClient {
                         labels: json.list("Labels").compactMap(\.text),
                         description: json["Description"]?.text, allowedPattern: json["AllowedPattern"]?.text,
                         dataType: json["DataType"]?.text,
-                        hasPolicies: !json.list("Policies").isEmpty))
+                        hasPolicies: !json.list("Policies").isEmpty,
+                        ownKey: SourceProtections.ownKey(json["KeyId"]?.text)))
             }
             token = answer.json?["NextToken"]?.text
         } while token != nil

@@ -19,6 +19,7 @@ package struct SecretImporter {
     private let overwrites: Bool
     /// Whether `--overwrite` removes a member only with `--force`, as for a file.
     var removalNeedsForce = false
+    var dropsProtection = false
 
     package init(into cluster: APIClient, isDryRun: Bool, overwrites: Bool) {
         self.cluster = cluster
@@ -63,13 +64,27 @@ package struct SecretImporter {
 
     /// Creates a secret with one value. A dry run only checks that this would work.
     ///
+    /// - Parameter policy: A resource policy. It is stored before the value, which is never readable without it.
     /// - Throws: ``InvalidValue`` if the secret is refused; ``ClientFailure`` if the cluster does not respond.
-    package mutating func create(_ name: String, value: FetchedSecretValue, description: String?) async throws {
+    package mutating func create(
+        _ name: String, value: FetchedSecretValue, description: String?, keyID: String? = nil, policy: String? = nil
+    ) async throws {
         let version = ImportedSecret.Version(labels: [VersionPlan.currentLabel], value: value)
-        let secret = ImportedSecret(description: description, versions: [version])
+        let secret = ImportedSecret(description: description, keyID: keyID, versions: [version])
         try Self.checkLimits(secret, name: name)
         try Self.checkCreation(of: secret, name: name)
-        if isDryRun { try await probeCreation(of: secret, name) } else { try await create(secret, with: version, name) }
+        if isDryRun { return try await probeCreation(of: secret, name) }
+        let arn = try await create(secret, with: policy == nil ? version : nil, name)
+        guard let policy else { return }
+        do {
+            try await cluster.call("PutResourcePolicy", isIdempotent: true) { json in
+                json.member("SecretId", arn)
+                json.member("ResourcePolicy", policy)
+            }.requireSuccess()
+            try await write(version, version.labels, arn)
+        } catch let error as InvalidValue {
+            throw InvalidValue("is left without a value: it \(error.reason)")
+        }
     }
 
     /// Stores a new current version of an existing secret. A dry run only checks that this would work.
@@ -183,6 +198,11 @@ package struct SecretImporter {
         }
         if isNew { try Self.checkCreation(of: secret, name: name) } else { try Self.checkIsNotReplica(of: description) }
         try Self.checkLabelCount(of: description.labels.union(missingLabels), writesHistory: history != nil)
+        let lost =
+            try await item.protections?.lost(in: isNew ? nil : description.json) { [cluster] in
+                try await .init(of: name, using: cluster)
+            } ?? []
+        guard lost.isEmpty || dropsProtection else { throw InvalidValue(SourceProtections.refusal(losing: lost)) }
         var writes = Self.planWrites(of: secret, changedLabels: missingLabels + differingLabels)
         if isNew { try await createWithFirstVersion(secret, takenFrom: &writes, name) }
         if isDryRun {
@@ -194,7 +214,7 @@ package struct SecretImporter {
         if let history { try await importHistory(history, name) }
         return ImportReport.Entry(
             name: name, result: isNew ? .created : differingLabels.isEmpty ? .completed : .overwritten,
-            reason: removal.map { "it " + $0 })
+            reason: removal.map { "it " + $0 }, skipped: lost)
     }
 
     /// Returns the top-level members of `old` that `new` lacks. Only a JSON object has members.
@@ -307,8 +327,10 @@ package struct SecretImporter {
         }
     }
 
+    /// - Returns: The new secret's ARN.
+    @discardableResult
     private mutating func create(_ secret: ImportedSecret, with version: ImportedSecret.Version?, _ name: String)
-        async throws
+        async throws -> String
     {
         let token = version?.id ?? Self.newVersionID()
         let answer = try await cluster.call("CreateSecret") { json in
@@ -317,6 +339,7 @@ package struct SecretImporter {
             if let version { Self.writeValue(version.value, to: &json) }
         }
         try answer.requireSuccess()
+        return answer.json?["ARN"]?.text ?? name
     }
 
     mutating func write(_ version: ImportedSecret.Version, _ labels: [String], _ name: String) async throws {
@@ -343,6 +366,7 @@ package struct SecretImporter {
     static func writeCreation(of secret: ImportedSecret, _ name: String, to json: inout JSONWriter) {
         json.member("Name", name)
         if let description = secret.description { json.member("Description", description) }
+        json.member("KmsKeyId", ifPresent: secret.keyID)
         writeTags(secret.tags, to: &json)
     }
 

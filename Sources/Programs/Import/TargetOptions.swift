@@ -28,19 +28,19 @@ extension ImportCommands {
                 runAdvice: runAdvice, warnings: warnings)
         }
 
-        func importAll(_ source: some ImportSource) async throws {
-            try await importAll(source, into: try makeClusterClient(), runAdvice: nil, warnings: [])
+        func importAll(_ source: some ImportSource, dropsProtection: Bool = false) async throws {
+            try await importAll(
+                source, into: try makeClusterClient(), dropsProtection: dropsProtection, runAdvice: nil, warnings: [])
         }
 
-        func importAll(parameters source: ParameterSource) async throws {
+        func importAll(parameters source: ParameterSource, dropsProtection: Bool) async throws {
             let client = try makeClusterClient()
-            var importer = ParameterImporter(cluster: client, isDryRun: dryRun, overwrites: overwrite)
+            var importer = ParameterImporter(
+                cluster: client, isDryRun: dryRun, overwrites: overwrite, dropsProtection: dropsProtection)
             var source = source
             try await runAndReport(to: client, isParameterImport: true) {
                 guard let item = try await source.next() else { return nil }
-                var entry = try await importer.importItem(item.parameter, named: item.name)
-                if entry.result != .refused { entry.skipped = item.skippedKey.map { [$0] } }
-                return entry
+                return try await importer.importItem(item.parameter, named: item.name)
             }
         }
 
@@ -77,17 +77,16 @@ extension ImportCommands {
 
         private func importAll(
             _ source: some ImportSource, into client: APIClient, removalNeedsForce: Bool = false,
-            runAdvice: RunAdvice?, warnings: [String]
+            dropsProtection: Bool = false, runAdvice: RunAdvice?, warnings: [String]
         ) async throws {
             var importer = SecretImporter(into: client, isDryRun: dryRun, overwrites: overwrite)
             importer.removalNeedsForce = removalNeedsForce
+            importer.dropsProtection = dropsProtection
             var source = source
             source.setDestination(for: importer.cluster)
             try await runAndReport(to: client, isParameterImport: false, runAdvice: runAdvice, warnings: warnings) {
                 guard let item = try await source.next() else { return nil }
-                var entry = try await importer.importItem(item)
-                if entry.result != .refused, !item.skipped.isEmpty { entry.skipped = item.skipped }
-                return entry
+                return try await importer.importItem(item)
             }
         }
 

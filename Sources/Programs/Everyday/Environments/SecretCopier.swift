@@ -10,6 +10,8 @@ internal import SecretReader
 /// Copies one secret at a time, with a constant number of calls for each.
 struct SecretCopier {
     struct Job {
+        /// The position among the command's jobs.
+        var index = 0
         let source: SecretMetadata
         /// The name within the source folder.
         var sourceName = ""
@@ -36,17 +38,22 @@ struct SecretCopier {
     private let overwrites: Bool
     private let merges: Bool
     private let isDryRun: Bool
+    private let dropsProtection: Bool
     private var importer: SecretImporter
-    private var protections: SkippedProtections
+    private var protections: CopyProtections
 
-    init(from: SecretLocation, to: SecretLocation, overwrites: Bool, merges: Bool, isDryRun: Bool) {
+    init(
+        from: SecretLocation, to: SecretLocation, protections: CopyProtections, overwrites: Bool, merges: Bool,
+        dropsProtection: Bool, isDryRun: Bool
+    ) {
         self.from = from
         client = to.client
         self.overwrites = overwrites
         self.merges = merges
         self.isDryRun = isDryRun
         importer = SecretImporter(into: to.client, isDryRun: isDryRun, overwrites: overwrites)
-        protections = SkippedProtections(source: from.client, isCluster: true)
+        self.protections = protections
+        self.dropsProtection = dropsProtection
     }
 
     func isTargetDeleted(_ job: Job) async throws -> Bool {
@@ -102,12 +109,7 @@ struct SecretCopier {
         do {
             let source = try await readSource(job)
             let target = try await readTarget(job.target)
-            var entries = try await write(source, to: target, job)
-            if let index = entries.firstIndex(where: { $0.result.verb != nil }) {
-                let skipped = await findSkipped(of: job.source, lackedBy: target?.metadata)
-                if !skipped.isEmpty { entries[index].skipped = skipped }
-            }
-            return entries
+            return try await write(source, to: target, job)
         } catch let error as InvalidValue {
             return [Entry(name: job.label, result: .refused, reason: error.reason)]
         } catch let error as CommandFailure {
@@ -151,14 +153,16 @@ struct SecretCopier {
             let member = JSONMember(name: path, value: sourceMember ?? .secret(value.bytes))
             let place = try place(of: path, in: source)
             if let target, let version = target.version {
-                return try await writeMembers([member], at: place, to: version, of: target.metadata, job)
+                return try await writeMembers([member], at: place, to: version, of: target, job)
             }
             value = FetchedSecretValue(isText: true, bytes: try place.setting(member.value, in: SecretDocument()))
         }
         guard let target else {
             let description = sourceMember == nil ? job.source.json["Description"]?.text : nil
-            try await importer.create(job.target, value: value, description: description)
-            return [Entry(name: job.label, result: .created)]
+            let plan = try await checkProtection(job, into: nil, value)
+            try await importer.create(
+                job.target, value: value, description: description, keyID: plan.keyID, policy: plan.policy)
+            return Self.annotated([Entry(name: job.label, result: .created)], with: plan)
         }
         var changes: String?
         if let version = target.version {
@@ -166,7 +170,7 @@ struct SecretCopier {
             if merges {
                 switch (SecretDocument(value: value), SecretDocument(value: version.value)) {
                 case (let document?, .some):
-                    return try await writeMembers(document.members, to: version, of: target.metadata, job)
+                    return try await writeMembers(document.members, to: version, of: target, job)
                 case (nil, nil): break
                 default:
                     // The other value may be mistyped JSON, so replacing the target could remove members.
@@ -184,18 +188,20 @@ struct SecretCopier {
             guard overwrites else { return [Self.keptEntry(job.label, of: target.metadata, changes: changes)] }
         }
         try Self.checkIsWritable(target.metadata)
+        let plan = try await checkProtection(job, into: target, value)
         try await importer.overwrite(target.metadata.arn, value: value)
         let result: ImportReport.Result = target.version == nil ? .completed : .overwritten
-        return [Entry(name: job.label, result: result, reason: changes.map { "it " + $0 })]
+        return Self.annotated([Entry(name: job.label, result: result, reason: changes.map { "it " + $0 })], with: plan)
     }
 
     /// Writes the members as one version, without losing a concurrent change.
     ///
     /// - Parameter place: Where a single member goes; nil merges top-level members.
     private mutating func writeMembers(
-        _ members: [JSONMember], at place: MemberPlace? = nil, to current: FetchedVersion, of metadata: SecretMetadata,
+        _ members: [JSONMember], at place: MemberPlace? = nil, to current: FetchedVersion, of target: Target,
         _ job: Job
     ) async throws -> [Entry] {
+        let metadata = target.metadata
         var entries: [Entry] = []
         let (overwrites, merges) = (overwrites, merges)
         /// Reports one member, and returns its new value, or nil if it stays as it is.
@@ -245,15 +251,19 @@ struct SecretCopier {
             try Self.checkIsWritable(metadata)
             return document.setting(changes)
         }
+        let value = FetchedSecretValue(isText: true, bytes: try merged(with: current))
+        guard value.bytes.count <= ValueInput.byteCountMax else { throw ValueInput.tooLongError }
+        guard value != current.value else {
+            return entries.isEmpty ? [Entry(name: job.label, result: .equal)] : entries
+        }
+        let plan = try await checkProtection(job, into: target, value)
         if isDryRun {
-            let value = FetchedSecretValue(isText: true, bytes: try merged(with: current))
-            guard value.bytes.count <= ValueInput.byteCountMax else { throw ValueInput.tooLongError }
-            if value != current.value { try await importer.overwrite(metadata.arn, value: value) }
+            try await importer.overwrite(metadata.arn, value: value)
         } else {
             var secret = SingleSecretClient(id: metadata.arn, client: client)
             _ = try await secret.update(from: current, merged)
         }
-        return entries.isEmpty ? [Entry(name: job.label, result: .equal)] : entries
+        return Self.annotated(entries, with: plan)
     }
 
     private static func checkIsWritable(_ target: SecretMetadata) throws(InvalidValue) {
@@ -287,14 +297,42 @@ struct SecretCopier {
         return phrases.isEmpty ? nil : phrases.joined(separator: "; ")
     }
 
-    /// Never throws, since the write has happened and must be reported.
-    private mutating func findSkipped(of source: SecretMetadata, lackedBy target: SecretMetadata?) async -> [String] {
-        var skipped =
-            (try? await protections.find(of: source.json, lackedBy: target.map { ($0.json, client) }))
-            ?? ["any KMS key or resource policy (the check got no response)"]
+    /// Precedes every write.
+    ///
+    /// - Throws: ``InvalidValue`` if a protection would end without `--drop-protection`.
+    private mutating func checkProtection(_ job: Job, into target: Target?, _ value: FetchedSecretValue) async throws
+        -> CopyProtections.Plan
+    {
+        var plan = try await protections.plan(forJob: job.index, into: target?.metadata)
+        if var refusal = plan.refusal, !dropsProtection {
+            if plan.isUnchecked {
+                // If the write is not allowed either, the cluster's refusal says what to do.
+                var probe = SecretImporter(into: client, isDryRun: true, overwrites: true)
+                if let target {
+                    try await probe.overwrite(target.metadata.arn, value: value)
+                } else {
+                    try await probe.create(job.target, value: value, description: nil)
+                }
+            } else if let target, target.version == nil {
+                refusal += ". If an interrupted copy left the target without a value, delete it with "
+                refusal += "'conclave secret delete --force', and copy again"
+            }
+            throw InvalidValue(refusal)
+        }
         // Policies may depend on tags, which is also why a grant to write does not allow setting them.
-        if !source.json.list("Tags").isEmpty, target?.json.list("Tags").isEmpty != false { skipped.append("its tags") }
-        if source.isRotationEnabled { skipped.append("its rotation, so the copy will become outdated") }
-        return skipped
+        if !job.source.json.list("Tags").isEmpty, target?.metadata.json.list("Tags").isEmpty != false {
+            plan.skipped.append("its tags")
+        }
+        if job.source.isRotationEnabled { plan.skipped.append("its rotation, so the copy will become outdated") }
+        return plan
+    }
+
+    /// Adds to the first written entry what the copy has got and what it lacks.
+    private static func annotated(_ entries: [Entry], with plan: CopyProtections.Plan) -> [Entry] {
+        guard let index = entries.firstIndex(where: { $0.result.verb != nil }) else { return entries }
+        var entries = entries
+        if let note = plan.note { entries[index].reason = entries[index].reason.map { "\($0); \(note)" } ?? note }
+        if !plan.skipped.isEmpty { entries[index].skipped = plan.skipped }
+        return entries
     }
 }

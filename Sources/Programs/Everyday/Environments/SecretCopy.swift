@@ -13,6 +13,10 @@ struct SecretCopy: AsyncParsableCommand {
             Creates what is missing, with its current value and description. Existing values change only with \
             --overwrite, and those of rotating secrets never. After an interruption, run the same command again.
 
+            A new secret gets the Deny statements and the KMS key of its source, if you may set them. A secret is refused \
+            if somebody would gain access because a Deny, an approval or a key stops applying. Policies and keys cannot \
+            be copied to another cluster, so a secret that has one is refused until its target has its own.
+
             Values keep every byte. Nothing is written if a copy looks like a mistake, such as plain text in place of a \
             JSON object.
 
@@ -38,6 +42,9 @@ struct SecretCopy: AsyncParsableCommand {
     @Flag(help: "Copy even what looks like a mistake, or comes from a cluster that another has replaced.")
     var force = false
 
+    @Flag(help: "Copy a value even if it loses a Deny, an approval, its resource policy or its KMS key.")
+    var dropProtection = false
+
     @Flag(help: "Show what would happen, and write nothing.")
     var dryRun = false
 
@@ -55,7 +62,15 @@ struct SecretCopy: AsyncParsableCommand {
             let progress = ProgressLine("Listing")
             defer { progress.end() }
             let jobs = from.isFolder ? try await folderJobs(from, to) : [try await singleJob(from, to)]
-            var copier = SecretCopier(from: from, to: to, overwrites: overwrite, merges: merge, isDryRun: dryRun)
+            let isOneAccount = try await isSameAccount(jobs.lazy.map(\.source).first { !$0.arn.isEmpty }, to)
+            if from.isFolder, isOneAccount, let job = jobs.first(where: { $0.target.hasPrefix(from.id) }) {
+                throw CommandFailure(
+                    "the copy \(job.target) would be inside its source \(from.id); choose another folder")
+            }
+            var copier = SecretCopier(
+                from: from, to: to,
+                protections: CopyProtections(of: jobs, from: from.client, to: to.client, isOneAccount: isOneAccount),
+                overwrites: overwrite, merges: merge, dropsProtection: dropProtection, isDryRun: dryRun)
             if !force { try await findDoubts(about: jobs, from, to, copier, progress).refuse(unlessForced: false) }
             var report = ImportReport(dryRun: dryRun)
             Interruption.startDeferring()
@@ -132,7 +147,10 @@ struct SecretCopy: AsyncParsableCommand {
         var job = SecretCopier.Job(
             source: SecretMetadata(
                 (description.status == 200 ? description.json : nil)
-                    ?? .object([JSONMember(name: "ARN", value: .string(version.arn))])),
+                    ?? .object([
+                        JSONMember(name: "ARN", value: .string(version.arn)),
+                        JSONMember(name: "Name", value: .string(version.name)),
+                    ])),
             sourceVersion: version, target: to.id)
         if to.isFolder {
             job.target += member ?? String(version.name.split(separator: "/").last ?? "")
@@ -146,21 +164,20 @@ struct SecretCopy: AsyncParsableCommand {
         guard to.isFolder else {
             throw CommandFailure("FROM is a folder, so TO must be one too, like \(to.id)/")
         }
-        let jobs = try await from.list().sorted { $0.key < $1.key }.map {
-            SecretCopier.Job(source: $0.value, sourceName: $0.key, target: to.id + $0.key)
+        let jobs = try await from.list().sorted { $0.key < $1.key }.enumerated().map {
+            SecretCopier.Job(index: $0, source: $1.value, sourceName: $1.key, target: to.id + $1.key)
         }
-        guard let first = jobs.first else { throw await from.emptyFolderError() }
-        if let job = jobs.first(where: { $0.target.hasPrefix(from.id) }), try await isSameAccount(first.source, to) {
-            throw CommandFailure("the copy \(job.target) would be inside its source \(from.id); choose another folder")
-        }
+        guard !jobs.isEmpty else { throw await from.emptyFolderError() }
         return jobs
     }
 
     /// Two profiles may lead to the same account. An ARN ends with random characters, so it shows whether they do.
-    private func isSameAccount(_ sourceSecret: SecretMetadata, _ to: SecretLocation) async throws -> Bool {
+    private func isSameAccount(_ sourceSecret: SecretMetadata?, _ to: SecretLocation) async throws -> Bool {
         guard options.fromProfile != options.toProfile else { return true }
         // A successor has the same ARNs.
-        guard !options.isSourceOutdated else { return false }
+        guard !options.isSourceOutdated, let sourceSecret,
+            try await !to.client.lacksPermission("secretsmanager:DescribeSecret", on: sourceSecret.name)
+        else { return false }
         var secret = SingleSecretClient(id: sourceSecret.name, client: to.client)
         return try await secret.send("DescribeSecret").json?["ARN"]?.text == sourceSecret.arn
     }

@@ -1,11 +1,13 @@
 // Stages changes to secrets in memory, and saves each with compare-and-set.
 //
 // A change has the secret's `name`, its description `secret` unless it is new, the stored value `base`, the new `value`,
-// and `edits`, their differences. `origins` maps the keys of copied parts to `{ label, secret, leftProduction }`.
-// `conflicts` holds the keys of the parts that somebody else has also changed.
+// and `edits`, their differences. `origins` maps the keys of copied parts to `{ label, secret, sources,
+// leftProduction }`. `conflicts` holds the keys of the parts that somebody else has also changed. protection.js adds
+// `protection` and `dropped`.
 
 import { secrets, unless } from "../api/services.js";
 import { pendingVersion } from "../secrets/value.js";
+import { requireProtection } from "./protection.js";
 import { differences, isSamePart, membersOf, partsOf, readValue, summaries, summarize, WHOLE, withParts } from "./values.js";
 
 const VALUE_BYTES_MAX = 65_536;
@@ -98,12 +100,18 @@ async function noteStored(change, value, version) {
   summaries.set(change.secret.ARN, await summarize(change.base, change.name));
 }
 
-/** Returns false if the name is taken. */
+/** Returns false if the name is taken. A policy is stored before the value, which is never readable without it. */
 async function create(change) {
-  const { name, value, settings } = change;
-  const created = await unless("ResourceExists", secrets("CreateSecret", { ...settings, Name: name, ...valueMembers(value) }));
+  await requireProtection(change, false);
+  const { name, value, settings, protection: { KmsKeyId, ResourcePolicy } } = change;
+  const request = { KmsKeyId, ...settings, Name: name, ...(ResourcePolicy ? {} : valueMembers(value)) };
+  let created = await unless("ResourceExists", secrets("CreateSecret", { ClientRequestToken: crypto.randomUUID(), ...request }));
   if (!created) return false;
   change.secret = { ARN: created.ARN, Name: name };
+  if (ResourcePolicy) {
+    await secrets("PutResourcePolicy", { SecretId: created.ARN, ResourcePolicy });
+    created = await secrets("PutSecretValue", { SecretId: created.ARN, ...valueMembers(value) });
+  }
   await noteStored(change, value, created.VersionId);
   return true;
 }
@@ -131,7 +139,7 @@ async function replace(change) {
 }
 
 async function store(change) {
-  if (!change.secret && (await create(change))) return;
+  if (!change.secret && !change.protection?.targetExists && (await create(change))) return;
   for (let attempt = 0; attempt < SAVE_ATTEMPTS; attempt++) {
     change.secret = await secrets("DescribeSecret", { SecretId: change.secret?.ARN ?? change.name });
     const current = await unless("ResourceNotFound", readValue(change.secret));
@@ -141,6 +149,7 @@ async function store(change) {
     refuseCopyOverRotation(change);
     if (change.conflicts.size) throw new Error("The stored value is not the one that you started from. Reveal shows it as “Before”.");
     if (pendingVersion(change.secret)) throw new Error("A rotation has not finished. Save when it has, or cancel it on the secret's Rotation tab.");
+    await requireProtection(change, true);
     if (await replace(change)) return;
   }
   throw new Error("The value keeps changing. Save again.");

@@ -6,6 +6,7 @@ import { checkbox, checkField, field, select } from "../ui/forms.js";
 import { originOf, stage } from "./changes.js";
 import { checkReading, checkRights, hasValue, isAbsent } from "./comparison.js";
 import { beginChange, cellName, readParts, reportSkipped, stagingDialog } from "./editing.js";
+import { copiedFrom } from "./protection.js";
 import { isProduction, leavesProduction, mayEnterProduction } from "./stages.js";
 import { partsOf, WHOLE } from "./values.js";
 
@@ -23,7 +24,8 @@ async function copyParts(board, entry, keys, from, to, onlyMissing) {
   const wanted = keys.filter((key) => !onlyMissing || !existing.get(key));
   if (!wanted.length) return;
   const leftProduction = !target.isProduction && (source.isProduction || wanted.some((key) => isFromProduction(board.changes.get(source.name), key)));
-  await stage(board.changes, change, await readParts(board, source, wanted), { label: board.folders[from], secret: source.secret, leftProduction });
+  const sources = [...(source.secret ? [source.secret.ARN] : []), ...copiedFrom(board.changes.get(source.name), wanted)];
+  await stage(board.changes, change, await readParts(board, source, wanted), { label: board.folders[from], secret: source.secret, sources, leftProduction });
 }
 
 /** Returns the columns to which the caller can copy the value of column `from`. */

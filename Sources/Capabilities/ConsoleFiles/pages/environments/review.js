@@ -5,12 +5,13 @@ import { valueText } from "../secrets/list-value.js";
 import { doubtChangedMember, doubtReplacement, newMemberCheck } from "../secrets/value-doubts.js";
 import { button, openDialog, say } from "../ui/actions.js";
 import { breakable, fill, h, notice } from "../ui/dom.js";
-import { form, submitButton } from "../ui/forms.js";
+import { checkbox, checkField, form, submitButton } from "../ui/forms.js";
 import { iconButton } from "../ui/icons.js";
 import { badge, count, inPages, quiet } from "../ui/layout.js";
 import { revealer } from "../ui/reveal.js";
 import { inTurns } from "../ui/turns.js";
 import { originOf, save, unstage } from "./changes.js";
+import { compareAccess, isAgreed } from "./protection.js";
 import { membersOf, WHOLE } from "./values.js";
 
 const PAGE_SIZE = 50;
@@ -34,8 +35,8 @@ const overwrites = (change) => [...change.edits.values()].some(({ before }) => b
 const leftProduction = (change) => [...change.edits].some(([key, { after }]) => after && originOf(change, key)?.leftProduction);
 
 /** The sections of the review, most urgent first. */
-const SECTIONS = ["Not saved", "Overwrites", "Additions"];
-const sectionOf = (change) => (change.error ? 0 : overwrites(change) ? 1 : 2);
+const SECTIONS = ["Not saved", "Would lose a protection", "Overwrites", "Additions"];
+const sectionOf = (change) => (change.error ? 0 : change.protection?.ended.length ? 1 : overwrites(change) ? 2 : 3);
 const byUrgency = (one, other) => sectionOf(one) - sectionOf(other) || leftProduction(other) - leftProduction(one) || (one.name < other.name ? -1 : 1);
 
 /** Warns above the list, since the changes themselves may be scrolled out of view. */
@@ -49,12 +50,22 @@ function productionNotice(changes) {
 function warnings(change) {
   const sources = [...change.edits.keys()].map((key) => originOf(change, key)?.secret).filter(Boolean);
   const rotating = sources.find((source) => source.RotationEnabled);
-  const keyed = !change.secret?.KmsKeyId && sources.find((source) => source.KmsKeyId);
   return [
     change.secret?.RotationEnabled && "This secret rotates. Saving changes no password in its database.",
     rotating && `${rotating.Name} rotates, and this copy will not follow it.`,
-    keyed && `${keyed.Name} has its own encryption key. This copy has the default key.`,
   ].filter(Boolean);
+}
+
+/** Says what a new secret gets from its source, and asks about each protection that would end. */
+function protectionNotes(change) {
+  const { ended = [], KmsKeyId, ResourcePolicy } = change.protection ?? {};
+  const kept = [ResourcePolicy && "Deny statements", KmsKeyId && "KMS key"].filter(Boolean);
+  const onchange = ({ target }) => (change.dropped = target.checked ? ended : []);
+  const box = checkbox({ checked: isAgreed(change), onchange, "aria-label": `Drop this protection for ${change.name}` });
+  return [
+    kept.length > 0 && h("small", `It gets the ${kept.join(" and the ")} of its source.`),
+    ended.length > 0 && notice("bad", "This copy would lose a protection.", ended.map((text) => h("p", `${text[0].toUpperCase()}${text.slice(1)}.`)), checkField("Drop this protection", box)),
+  ];
 }
 
 function editLine(change, key, { before, after }, discard) {
@@ -79,8 +90,12 @@ export async function review(changes, onChange, note) {
   const saved = [];
   let dialog;
 
+  // A failure must not close the way to the staged changes. Saving compares again, and reports it.
+  const preview = (some) => compareAccess(some).catch(() => {});
+
   async function discard(change, keys) {
     await unstage(changes, change.name, keys);
+    await preview([change]);
     if (changes.size) await draw();
     else dialog.close();
     await onChange(0);
@@ -103,6 +118,7 @@ export async function review(changes, onChange, note) {
       !change.edits.has(WHOLE) && h("strong", breakable(change.name)),
       [...change.edits].sort(([, one], [, other]) => !one.before - !other.before).map(([key, edit]) => editLine(change, key, edit, discard)),
       warnings(change).map((text) => h("p.notice.warn", text)),
+      protectionNotes(change),
       change.error && failure(change),
     );
 
@@ -120,6 +136,7 @@ export async function review(changes, onChange, note) {
     const [all, savedBefore] = [[...changes.values()], saved.length];
     for (const change of all) addDoubts(change, doubts);
     doubts.refuse();
+    await compareAccess(all);
     let done = 0;
     async function work(change) {
       if (changes.get(change.name) !== change) return;
@@ -138,6 +155,7 @@ export async function review(changes, onChange, note) {
     throw new Error(`${outcome} ${changes.size} not saved. Your input is kept.`);
   }
 
+  await preview([...changes.values()]);
   await draw();
   const about = quiet("Each secret gets a new version, unless somebody else has changed the same value meanwhile.");
   dialog = openDialog("Review changes", (close) => form([about, note, list, savedList], [submitter, button("Back", close), progress], saveAll));
