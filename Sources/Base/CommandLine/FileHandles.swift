@@ -1,4 +1,5 @@
 package import Crypto
+internal import Encodings
 internal import Glibc
 
 /// Writes to standard output and standard error as raw bytes, so that secrets never have to become a `String`.
@@ -22,10 +23,9 @@ package enum FileHandles {
         exit(1)
     }
 
-    /// Prints a message for people, wrapped if it goes to a terminal, and without the secret of an application token.
+    /// Prints a message for people, wrapped if it goes to a terminal, and without the secret of any token.
     package static func printToStandardError(_ message: String) {
-        let message = AppTokenText.hidingSecrets(in: message)
-        _ = write(LineWrapping.wrap(message, to: LineWrapping.errorWidth) + "\n", to: STDERR_FILENO)
+        _ = write(LineWrapping.wrap(message.redactingTokens, to: LineWrapping.errorWidth) + "\n", to: STDERR_FILENO)
     }
 
     /// - Returns: Whether everything was written; if not, `errno` has the reason.

@@ -7,7 +7,7 @@ internal import Telemetry
 /// Writes each log event to standard error as one JSON object on one line.
 ///
 /// A value type without shared state: one `write(2)` per event, so that lines of several threads never mix. Every string is
-/// escaped, control characters included: what a caller sends cannot forge a line.
+/// escaped, control characters included: what a caller sends cannot forge a line. Tokens lose their secrets.
 package struct JSONLogHandler: LogHandler {
     package var logLevel: Logger.Level
     package var metadata: Logger.Metadata = [:]
@@ -96,7 +96,7 @@ private struct LogLine {
 
     private mutating func quoted(_ text: String) {
         bytes.append(UInt8(ascii: "\""))
-        raw(JSONEscape.escaped(text, isControl: ControlCharacters.contains))
+        raw(JSONEscape.escaped(text.redactingTokens, isControl: ControlCharacters.contains))
         bytes.append(UInt8(ascii: "\""))
     }
 }
@@ -109,5 +109,7 @@ extension SocketAddress {
     }
 
     /// The same of a name or an address, which has no brackets.
-    package static func text(_ host: String, _ port: Int) -> String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    package static func text(_ host: String, _ port: Int) -> String {
+        host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+    }
 }

@@ -2,12 +2,13 @@ internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
+internal import Encodings
 
-/// Refuses an application token in place of a name or an address, which errors and the audit trail would repeat.
+/// Refuses an application token in place of a name or an address, since other users can see arguments.
 enum TokenArguments {
     /// Leaves a program's arguments alone, and shell commands such as that of `--reload-command`.
     static func check(_ arguments: [String]) throws {
-        for argument in arguments.prefix(while: { $0 != "--" }) where argument.contains(AppTokenText.marker) {
+        for argument in arguments.prefix(while: { $0 != "--" }) where argument.contains(TokenText.appMarker) {
             guard argument.split(whereSeparator: \.isWhitespace).count == 1,
                 let id = AppToken.accessKeyIDs(in: SecretBytes(utf8: argument)).min()
             else { continue }

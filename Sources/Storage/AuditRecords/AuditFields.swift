@@ -1,4 +1,5 @@
 internal import ByteCodec
+internal import Encodings
 internal import Glibc
 
 /// The fields of an audit record in stored form: each field's number, length and text. Two sets of fields are merged by
@@ -61,6 +62,20 @@ package struct AuditFields: Equatable, Sendable {
             }
         }
         return truncatedFields
+    }
+
+    /// The fields without the secrets of tokens. `add` must not do this: `apply` builds records too, and their text is
+    /// part of the state's hash.
+    var redactingTokens: AuditFields {
+        guard bytes.withUnsafeBytes(TokenText.containsToken) else { return self }
+        var redactedFields = AuditFields(capacity: bytes.count)
+        read {
+            for (field, text) in $0 {
+                let redacted = TokenText.redact(text) ?? Array(text)
+                redactedFields.add(field, utf8: redacted.span.bytes)
+            }
+        }
+        return redactedFields
     }
 
     package func has(_ field: AuditField) -> Bool { read { $0[field] != nil } }

@@ -18,6 +18,9 @@ package struct AuditRecord: Equatable, Sendable {
         self.requestID = requestID
     }
 
+    /// The record without the secrets of tokens, which a caller can put into any text.
+    package var redactingTokens: AuditRecord { AuditRecord(fields.redactingTokens, at: time, requestID: requestID) }
+
     /// Writes the record with a length prefix.
     package func write(to bytes: inout [UInt8]) {
         bytes.write(count: Self.headerByteCount + fields.bytes.count, .uint32)

@@ -32,7 +32,7 @@ struct ArchivedRecord {
             let eventID = event["eventID"]?.text.flatMap(AuditID.init),
             let requestID = event["requestID"]?.text.flatMap(AuditID.init)
         else { return nil }
-        line = String(decoding: bytes, as: UTF8.self)
+        line = String(decoding: bytes, as: UTF8.self).redactingTokens
         node = ArchiveNode(region: region, id: UInt64(nodeID))
         entry = AuditEntry(
             node: node.id, head: ChainHead(count: UInt64(number), link: eventID),

@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import Encodings
 
 /// One line of a chat message. User input is a separate part, which is escaped so that it forms no mention or link.
 struct ChatLine {
@@ -50,7 +51,7 @@ struct ChatLine {
     private static func escapingMentionsAndLinks(_ text: String) -> String {
         var result = ""
         var previous: Unicode.Scalar = " "
-        for scalar in text.asOneLine.unicodeScalars {
+        for scalar in text.redactingTokens.asOneLine.unicodeScalars {
             let isMentionOrHost = ["@", "#", "."].contains(previous) && scalar != " "
             if isMentionOrHost || (previous == ":" && scalar == "/") { result += "\u{200B}" }
             result.unicodeScalars.append(scalar)

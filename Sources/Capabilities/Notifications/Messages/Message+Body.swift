@@ -1,3 +1,4 @@
+internal import Encodings
 internal import FoundationEssentials
 internal import Operator
 
@@ -22,7 +23,7 @@ extension Message {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         if kind == .webhook { encoder.keyEncodingStrategy = .convertToSnakeCase }
-        return String(decoding: try encoder.encode(body), as: UTF8.self)
+        return String(decoding: try encoder.encode(body), as: UTF8.self).redactingTokens
     }
 
     /// Lists the first events, and counts the others.

@@ -1,5 +1,6 @@
 internal import API
 internal import Crypto
+internal import Encodings
 internal import JSON
 internal import State
 
@@ -52,7 +53,9 @@ enum DeleteParameters: Operation {
         try call.deleteParameters().map { deletedNames in
             ClosureOutput { json in
                 json.list("DeletedParameters", input.names.filter { deletedNames.contains($0.name) }.map(\.text))
-                json.list("InvalidParameters", input.names.filter { !deletedNames.contains($0.name) }.map(\.text))
+                json.list(
+                    "InvalidParameters",
+                    input.names.filter { !deletedNames.contains($0.name) }.map(\.text.redactingTokens))
             }
         }
     }

@@ -1,5 +1,6 @@
 internal import API
 internal import AuditRecords
+internal import Encodings
 internal import JSON
 internal import LMDB
 internal import NIOCore
@@ -164,7 +165,7 @@ enum GetParameters: Operation {
         var capacityHint: Int { results.reduce(512) { $0 + ($1?.capacityHint ?? 0) } }
 
         func write(to json: inout JSONWriter) {
-            json.list("InvalidParameters", invalidNames)
+            json.list("InvalidParameters", invalidNames.map(\.redactingTokens))
             json.array("Parameters", results) { json, result in
                 if let result { result.write(to: &json) } else { json.null() }
             }

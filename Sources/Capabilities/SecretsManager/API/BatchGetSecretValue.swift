@@ -1,5 +1,6 @@
 internal import API
 internal import AuditRecords
+internal import Encodings
 internal import JSON
 internal import NIOCore
 internal import Secrets
@@ -52,9 +53,9 @@ enum BatchGetSecretValue: Operation {
             json.beginArray()
             for failure in errors {
                 json.beginObject()
-                json.member("SecretId", failure.secretID)
+                json.member("SecretId", failure.secretID.redactingTokens)
                 json.member("ErrorCode", failure.error.code.jsonForm.type)
-                if let message = failure.error.message { json.member("Message", message) }
+                if let message = failure.error.message { json.member("Message", message.redactingTokens) }
                 json.endObject()
             }
             json.endArray()

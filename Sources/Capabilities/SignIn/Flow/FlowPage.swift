@@ -1,3 +1,4 @@
+internal import Encodings
 internal import HTTPServer
 internal import Identities
 internal import NIOCore
@@ -61,7 +62,7 @@ struct FlowPage {
         ]
         return HTTPResponse(
             status: status, contentType: "text/html; charset=utf-8", headers: Self.commonHeaders + headers,
-            body: ByteBuffer(string: document.html),
+            body: ByteBuffer(string: document.html.redactingTokens),
             isUnauthenticated: status != 200)
     }
 

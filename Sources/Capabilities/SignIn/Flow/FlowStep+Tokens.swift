@@ -73,7 +73,7 @@ extension FlowStep {
         let (status, type, error) = refusal.awsError
         var response = response(isUnauthenticated: status < 500) { json in
             json.member("error", error)
-            json.member("message", refusal.message)
+            json.member("message", refusal.message.redactingTokens)
         }
         response.status = status
         response.headers.append(HTTPHeader("x-amzn-ErrorType", type))

@@ -10,7 +10,7 @@ package import HTTPClient
 package struct AppToken: Sendable {
     /// More than a token with dozens of nodes and CAs needs, and less than Linux allows for a variable.
     package static let byteCountMax = 65_536
-    private static let marker = AppTokenText.marker
+    private static let marker = TokenText.appMarker
     private static let prefix = marker + "1"
     private static let checksumByteCount = 4
 

@@ -1,3 +1,4 @@
+internal import Encodings
 package import Telemetry
 
 /// One page of metrics in the Prometheus text format, version 0.0.4, put together at each scrape.
@@ -28,7 +29,8 @@ package struct MetricsPage: Sendable {
     ///
     /// - Parameter isSparse: Whether an empty histogram has only `_count`, `_sum` and the bucket `+Inf`, which saves some twenty series.
     package mutating func add(
-        _ name: String, _ help: String, _ samples: [(labels: [(String, String)], reading: LatencyHistogram.Reading)], isSparse: Bool = false
+        _ name: String, _ help: String, _ samples: [(labels: [(String, String)], reading: LatencyHistogram.Reading)],
+        isSparse: Bool = false
     ) {
         guard !samples.isEmpty else { return }
         head(name, .histogram, help)
@@ -55,7 +57,7 @@ package struct MetricsPage: Sendable {
 
     private static func escaped(_ value: String) -> String {
         var result = ""
-        for scalar in value.unicodeScalars {
+        for scalar in value.redactingTokens.unicodeScalars {
             switch scalar {
             case "\\": result += "\\\\"
             case "\"": result += "\\\""

@@ -1,9 +1,10 @@
 internal import Access
+internal import Encodings
 internal import HTTPServer
 internal import JSON
 internal import NIOCore
 
-/// The only place that turns a refusal into an HTTP response.
+/// The only place that turns a refusal into an HTTP response. Messages may quote the request, so their tokens are cut.
 enum ErrorResponses {
     /// - Parameters:
     ///   - format: The protocol of the requested service.
@@ -67,7 +68,7 @@ enum ErrorResponses {
     /// Always uses status 400: clients take a 404 to mean that their resource is gone, and they retry after a 5xx.
     private static func response(to unsupported: UnsupportedCall, id: RequestID) -> HTTPResponse {
         let code = APIError.Code.unknownOperation
-        let message = unsupported.message
+        let message = unsupported.message.redactingTokens
         var writer = XMLWriter()
         func writeError(_ name: String, to xml: inout XMLWriter) {
             xml.element("Error") {
@@ -149,7 +150,7 @@ enum ErrorResponses {
         var json = JSONWriter(capacity: 256)
         json.beginObject()
         json.member("__type", form.type)
-        if let message {
+        if let message = message?.redactingTokens {
             json.member("Message", message)
             json.member("message", message)
         }
@@ -188,7 +189,7 @@ enum ErrorResponses {
             $0.element("Error") {
                 $0.element("Type", form.status < 500 ? "Sender" : "Receiver")
                 $0.element("Code", form.type)
-                if !message.isEmpty { $0.element("Message", message) }
+                if !message.isEmpty { $0.element("Message", message.redactingTokens) }
             }
             $0.element("RequestId", "\(id)")
         }

@@ -3,6 +3,7 @@ internal import AuditRecords
 internal import AuditTrail
 package import CommandLine
 package import Crypto
+internal import Encodings
 package import FoundationEssentials
 package import NIOCore
 internal import Node
@@ -23,7 +24,7 @@ package struct AdminHandler: Sendable {
         package init(
             error: String? = nil, body: SecretBytes? = nil, stream: AdminStream.Body? = nil
         ) {
-            self.error = error
+            self.error = error?.redactingTokens
             self.body = body ?? SecretBytes(count: 0) { _ in }
             self.stream = stream
         }

@@ -1,3 +1,4 @@
+internal import Encodings
 package import State
 
 /// Something that needs attention. `conclave status`, the API, the metric and the log all show the same findings.
@@ -88,10 +89,10 @@ package struct Finding: Hashable, Sendable {
     ) {
         self.code = code
         self.severity = severity
-        self.subject = subject
+        self.subject = subject.redactingTokens
         self.owner = owner
-        self.text = text
-        self.advice = advice
+        self.text = text.redactingTokens
+        self.advice = advice.redactingTokens
         self.since = since
         self.expires = expires
         self.gracePeriod = gracePeriod

@@ -7,12 +7,13 @@ package struct AuditEntry: Sendable {
     package let node: UInt64
     /// The record's number and chain hash.
     package let head: ChainHead
+    /// Without the secrets of tokens, which the files of releases before 0.14.0 may have.
     package let record: AuditRecord
 
     package init(node: UInt64, head: ChainHead, record: AuditRecord) {
         self.node = node
         self.head = head
-        self.record = record
+        self.record = record.redactingTokens
     }
 }
 

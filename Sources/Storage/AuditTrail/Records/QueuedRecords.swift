@@ -9,8 +9,9 @@ struct QueuedRecords {
     private var bytes: [UInt8] = []
     private(set) var count = 0
 
+    /// Every record of the trail passes through here.
     mutating func append(_ record: AuditRecord) {
-        record.write(to: &bytes)
+        record.redactingTokens.write(to: &bytes)
         count += 1
     }
 
