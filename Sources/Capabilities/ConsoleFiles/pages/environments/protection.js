@@ -89,7 +89,7 @@ export async function compareAccess(changes) {
   for (let start = 0; start < pairs.length; start += BATCH_SIZE) {
     const batch = pairs.slice(start, start + BATCH_SIZE);
     const answers = await ask(batch.map(({ change, SourceId }) => ({ SourceId, TargetId: change.name })));
-    batch.forEach(({ change }, index) => comparisons.get(change)?.push(answers[index]));
+    for (const [index, { change }] of batch.entries()) comparisons.get(change)?.push(answers[index]);
   }
   for (const [change, own] of comparisons) change.protection = combine(own);
 }
