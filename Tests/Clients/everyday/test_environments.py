@@ -20,7 +20,7 @@ from support.manual import Terminal
 from support.marks import IS_LONG, LONG
 from support.node import ACCOUNT, MARKER, executable, new_name
 from support.operator import conclave
-from support.secret_cli import SecretCLI, current_value, deny, granted_user, labels, make_folder
+from support.secret_cli import SecretCLI, current_value, deny, granted_user, labels, make_folder, profile_files
 from support.transcripts import check, checks_transcripts, steps
 from support.waiting import wait_for
 
@@ -158,7 +158,7 @@ def test_copy_creates_what_is_missing_and_overwrites_only_on_request(node, cli, 
     status, entries = copy(writer, source, target)
     assert results((status, entries)) == (1, plan)
     assert entries["changed"]["reason"] == "--overwrite adds a; changes b; removes c"
-    assert ["GetResourcePolicy" in entry["skipped"][0] for entry in entries.values() if "skipped" in entry] == [True]
+    assert not any("skipped" in entry for entry in entries.values())
     assert stored_values(node, target) == values | before
     assert sm.describe_secret(SecretId=target + "binary")["Description"] == "A key"
     again = dict.fromkeys(plan, "equal") | {"changed": "overwritten"}
@@ -269,23 +269,11 @@ def test_copy_leaves_rotating_and_deleted_secrets_alone_and_names_what_it_skips(
     assert f"{target}deleted: is scheduled for deletion" in cli.refusal("copy", source, target, status=2)
     status, entries = copy(cli, source, target, "--overwrite", "--force")
     assert results((status, entries)) == (2, {"rotating": "refused", "deleted": "refused", "guarded": "created"})
-    assert entries["guarded"]["skipped"] == [f"its KMS key {key}", "its resource policy", "its tags"]
-    assert b": without its KMS key" in cli("copy", source + "guarded", target + "again", "--dry-run")
+    assert entries["guarded"]["skipped"] == ["its resource policy", "its tags"]
+    assert sm.describe_secret(SecretId=target + "guarded")["KmsKeyId"] == key
+    assert b": with its KMS key; without its" in cli("copy", source + "guarded", target + "again", "--dry-run")
     assert "is rotating" in copy(cli, source, target, "--overwrite", "--merge", "--force")[1]["rotating"]["reason"]
     assert current_value(sm, target + "rotating") == '{"a": "old"}'
-
-
-def profile_files(tmp_path, **nodes):
-    """Returns the variables that select a configuration file with a profile for each node."""
-    (tmp_path / "config").touch(0o600)
-    (tmp_path / "config").write_text(
-        "".join(
-            f"[profile {name}]\nendpoint_url = {node.endpoint}\nca_bundle = {node.ca_file}\nregion = {node.region}\n"
-            f"aws_access_key_id = {node.access_key_id}\naws_secret_access_key = {node.secret_access_key}\n"
-            for name, node in nodes.items()
-        )
-    )
-    return {"AWS_CONFIG_FILE": str(tmp_path / "config")}
 
 
 @LONG

@@ -10,7 +10,7 @@ import pytest
 
 from support.functions import policy
 from support.identities import document
-from support.importer import run_import
+from support.importer import from_aws, run_import
 from support.keys import allow_statement, make_key
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name, new_value
@@ -36,24 +36,6 @@ def user(node: Node, *actions: str, denied: dict | None = None) -> dict[str, str
         iam.put_user_policy(UserName=name, PolicyName="denied", PolicyDocument=json.dumps(policy))
     key = iam.create_access_key(UserName=name)["AccessKey"]
     return {"AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
-
-
-def from_aws(source: Node, folder: Path) -> tuple[list, dict[str, str]]:
-    """Returns the arguments and environment for importing from `source`."""
-    keys = folder / "keys"
-    keys.write_text(
-        f"[old]\naws_access_key_id = {source.access_key_id}\naws_secret_access_key = {source.secret_access_key}\n"
-    )
-    keys.chmod(0o600)
-    source_options = [
-        "--from-endpoint-url",
-        source.endpoint,
-        "--from-region",
-        source.region,
-        "--from-ca-bundle",
-        source.ca_file,
-    ]
-    return ["aws", *source_options, "--from-profile", "old"], {"AWS_SHARED_CREDENTIALS_FILE": str(keys)}
 
 
 def state(node: Node) -> dict[str, dict]:
@@ -203,10 +185,11 @@ def test_dry_run_says_what_it_would_do_and_names_keys_and_policies_that_stay_beh
     arguments, environment = from_aws(own_node, tmp_path)
 
     def dry_run(*options: str) -> str:
-        return conclave("import", *arguments, "--dry-run", *options, **(node.client_environment() | environment)).stdout
+        words = ("import", *arguments, "--dry-run", "--drop-protection", *options)
+        return conclave(*words, **(node.client_environment() | environment)).stdout
 
     assert dry_run() == (
-        f"would create    {name}: not copied: its KMS key {key}, its resource policy\n"
+        f"would create    {name}: not copied: its KMS key {key}, its resource policy (no Deny)\n"
         "Dry run, nothing is written: 1 to create.\n"
     )
     assert f"/{name}: not copied: its KMS key {key}\n" in dry_run("--parameters")

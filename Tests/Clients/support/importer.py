@@ -41,3 +41,21 @@ def import_file(
     done = conclave("import", kind, file, "--prefix", prefix, *options, **node.client_environment())
     assert MARKER not in done.stdout + done.stderr
     return done, stored_values(node, prefix)
+
+
+def from_aws(source: Node, folder: Path) -> tuple[list, dict[str, str]]:
+    """Returns the arguments and environment for importing from `source`."""
+    keys = folder / "keys"
+    keys.write_text(
+        f"[old]\naws_access_key_id = {source.access_key_id}\naws_secret_access_key = {source.secret_access_key}\n"
+    )
+    keys.chmod(0o600)
+    source_options = [
+        "--from-endpoint-url",
+        source.endpoint,
+        "--from-region",
+        source.region,
+        "--from-ca-bundle",
+        source.ca_file,
+    ]
+    return ["aws", *source_options, "--from-profile", "old"], {"AWS_SHARED_CREDENTIALS_FILE": str(keys)}

@@ -138,3 +138,16 @@ def deny(node, somebody, action, secret):
         PolicyName=new_name("deny"),
         PolicyDocument=policy({"Effect": "Deny", "Action": f"secretsmanager:{action}", "Resource": resource}),
     )
+
+
+def profile_files(tmp_path, **nodes):
+    """Returns the variables that select a configuration file with a profile for each node."""
+    (tmp_path / "config").touch(0o600)
+    (tmp_path / "config").write_text(
+        "".join(
+            f"[profile {name}]\nendpoint_url = {node.endpoint}\nca_bundle = {node.ca_file}\nregion = {node.region}\n"
+            f"aws_access_key_id = {node.access_key_id}\naws_secret_access_key = {node.secret_access_key}\n"
+            for name, node in nodes.items()
+        )
+    )
+    return {"AWS_CONFIG_FILE": str(tmp_path / "config")}
