@@ -13,9 +13,10 @@ enum IAMFindingCode: String, FindingCode {
             FindingEntry(
                 .critical, fixTouches: .thisCluster, concernsStandby: false,
                 meaning: """
-                    A role trusts a public issuer such as GitHub, and does not name the owner of the tokens.
+                    A role trusts a public issuer such as GitHub, and does not name the owner of the tokens. \
+                    Nobody can assume or use the role.
                     """,
-                fix: "Add a condition that names the token's owner.")
+                fix: "Add a condition that names the token's owner to each `Allow` for that issuer.")
         case .roleOpen:
             FindingEntry(
                 .warning, fixTouches: .thisCluster, concernsStandby: false,

@@ -4,6 +4,8 @@ package struct Policy: Sendable {
     /// The ARN of a managed policy, which AWS's error messages include.
     package let arn: String?
     let statements: [Statement]
+    /// Set for a stored trust policy that names a public issuer without an owner. Such a policy admits nobody.
+    package private(set) var suspension: TrustExposure?
 
     /// Parses and validates a newly submitted document.
     ///
@@ -17,13 +19,16 @@ package struct Policy: Sendable {
     }
 
     /// Parses a stored document. It may have unique IDs as principals, and anything that an earlier release accepted;
-    /// such documents must always keep their meaning.
+    /// such documents must keep their meaning, except for a ``suspension``.
     ///
     /// - Throws: ``PolicyError`` if the document cannot be evaluated. Requests that depend on the policy must then be
     ///   denied.
     package init(stored document: String, for use: PolicyUse, arn: String? = nil) throws(PolicyError) {
         var reader = PolicyReader(use: use, isStored: true)
-        statements = try reader.read(document)
+        let statements = try reader.read(document)
+        let suspension = use == .trust ? statements.flatMap(\.publicExposures).first : nil
+        self.statements = suspension == nil ? statements : statements.map { $0.isAllow ? $0.withoutPrincipals : $0 }
+        self.suspension = suspension
         self.use = use
         self.arn = arn
     }

@@ -21,6 +21,13 @@ final class Statement: Sendable {
         self.conditions = conditions
     }
 
+    /// The same statement, but for nobody.
+    var withoutPrincipals: Statement {
+        Statement(
+            sid: sid, isAllow: isAllow, principals: InvertibleList(entries: [], isInverted: false), actions: actions,
+            resources: resources, conditions: conditions)
+    }
+
     /// Whether the statement applies to a request, and how specifically it matches the caller. No other code decides
     /// this.
     ///

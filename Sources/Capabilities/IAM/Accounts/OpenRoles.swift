@@ -11,7 +11,7 @@ struct OpenRoles: RowGroup {
     private static let accountByteCount = MemoryLayout<UInt64>.size
 
     let account: AccountID
-    /// Whether the role can be assumed without an account in this cluster or on a private platform.
+    /// Whether the roles are suspended, because their policies would admit anybody.
     let isPublic: Bool
 
     static var table: TableDescription { .identities }
@@ -57,21 +57,10 @@ struct OpenRoles: RowGroup {
     }
 
     private static func finding(of role: ExposedRole, in account: AccountID, partition: String) -> Finding {
-        let text =
-            switch role.exposure {
-            case .allIssuers:
-                "Anybody with a token of any identity provider can assume the role. Name the principals in its trust policy."
-            case .publicIssuer(let issuer):
-                "Anybody can get a token from \(issuer) and assume the role. Add a condition on \(issuer):sub."
-            case .allAccounts:
-                "Every account of the cluster can assume the role. Name the principals in its trust policy."
-            case .allSubjects(let issuer):
-                "Every user and program of \(issuer) can assume the role. Add a condition on \(issuer):sub."
-            }
-        return Finding(
+        Finding(
             role.exposure.isPublic ? IAMFindingCode.rolePublic : .roleOpen,
             subject: "arn:\(partition):iam::\(account):role\(role.path)\(role.name)", owner: .account(account),
-            text: text,
+            text: role.exposure.explanation,
             advice: AWSCommand.text(
                 in: account,
                 ["iam", "update-assume-role-policy", "--role-name", role.name, "--policy-document", "file://FILE"]))

@@ -184,7 +184,9 @@ package struct AssumableRole {
             condition($0, of: session)
         }
         if isAllowed { return }
-        if session.claims != nil, let explanation = explain(action, session, of: requester, call) {
+        if let suspension = trustPolicy.suspension {
+            call.record(trustRefusal: suspension.explanation)
+        } else if session.claims != nil, let explanation = explain(action, session, of: requester, call) {
             call.record(trustRefusal: TrustRefusal(explanation: explanation, action: action, session: session).text)
         }
         throw requester.makeDenialError(reportedAction ?? action)

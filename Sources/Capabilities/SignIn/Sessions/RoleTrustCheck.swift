@@ -22,6 +22,8 @@ package struct RoleTrustCheck: RequestOrigin {
     package let role: SignInRole
     /// The part of the trust policy that applies to sign-in; nil if the policy admits nobody through sign-in.
     package let trustPolicy: Policy?
+    /// Why the role admits nobody, if its trust policy is suspended.
+    let suspension: String?
     package let now: Timestamp
     package let region: String
     private let trustPolicyText: String
@@ -61,6 +63,7 @@ package struct RoleTrustCheck: RequestOrigin {
         trustPolicyText = storedRole.trustPolicy
         personAttributes = person.attributes
         trustPolicy = policy.signInPolicy
+        suspension = policy.suspension?.explanation
         tags = storedRole.tags
         now = services.now()
         region = services.scope.region

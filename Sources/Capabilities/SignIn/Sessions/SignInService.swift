@@ -48,19 +48,23 @@ package struct SignInService: Sendable {
             guard person.matches(settings) else { throw SignInFailure.settingsChanged }
             let lookupCache = services.state.component(SignInLookupCache.self)
             var roles: [SignInRole] = []
+            var refusal: String?
             for id in try services.identities.accountIDs() {
                 guard let account = try services.identities.account(id) else { continue }
                 for name in lookupCache.roleNames(of: account) {
                     guard
                         let trustCheck = RoleTrustCheck(
-                            of: person, toRole: name, in: account, from: origin, settings, services),
-                        trustCheck.isAllowed
+                            of: person, toRole: name, in: account, from: origin, settings, services)
                     else { continue }
+                    if let suspension = trustCheck.suspension {
+                        refusal = "No role admits the person. \(trustCheck.role.arn): \(suspension)"
+                    }
+                    guard trustCheck.isAllowed else { continue }
                     guard roles.count < Self.roleCountMax else { return (roles, true) }
                     roles.append(trustCheck.role)
                 }
             }
-            if roles.isEmpty { auditRefusal(.signIn, of: person, role: nil, from: origin) }
+            if roles.isEmpty { auditRefusal(.signIn, of: person, role: nil, refusal, from: origin) }
             return (roles, false)
         }
     }
@@ -187,7 +191,8 @@ package struct SignInService: Sendable {
         }
         guard let trustCheck, trustCheck.role.arn == arn, id == nil || id == trustCheck.role.id, trustCheck.isAllowed
         else {
-            auditRefusal(action, of: person, role: id == nil ? trustCheck?.role.arn : arn, from: origin)
+            auditRefusal(
+                action, of: person, role: id == nil ? trustCheck?.role.arn : arn, trustCheck?.suspension, from: origin)
             throw SignInFailure.notAuthorized
         }
         return trustCheck

@@ -80,8 +80,8 @@ package final class CallerPermissionsCache: Sendable {
 
     /// - Parameter sourceAccount: The account whose access key or sign-in opened the caller's session; nil unless the
     ///   session is cross-account.
-    /// - Returns: Nil if the caller no longer exists, or if its access key, or the key or approval that opened its
-    ///   session, is no longer valid.
+    /// - Returns: Nil if the caller no longer exists, if its role is suspended, or if its access key, or the key or
+    ///   approval that opened its session, is no longer valid.
     package func permissions(
         of principal: Principal, in account: IdentityCache.Account, sourceAccount: IdentityCache.Account?
     ) throws(APIError) -> CallerPermissions? {
@@ -102,6 +102,7 @@ package final class CallerPermissionsCache: Sendable {
             return cached.permissions
         }
         guard !account.identities.isDisabled else { return nil }
+        if case .role(let id, _)? = principal.session?.source, account.identities.isSuspended(roleID: id) { return nil }
         if let key = principal.longTermKey, try !identityCache.isActive(key, in: sourceAccount ?? account) {
             return nil
         }

@@ -42,6 +42,11 @@ extension AccountIdentities {
         }
     }
 
+    /// Whether the role's trust policy has a ``Policies/Policy/suspension``.
+    package func isSuspended(roleID: String) -> Bool {
+        (try? roles[id: roleID]?.trustPolicy.policy(for: .trust))?.suspension != nil
+    }
+
     /// Returns the ARN of the account's user or role with this unique ID, if any.
     package func principalARN(_ id: String) -> String? {
         users[id: id].map { arn(of: $0) } ?? roles[id: id].map { arn(of: $0) }

@@ -5,14 +5,7 @@ extension Policy {
     /// no role that was meant for the provider's machine identities. Statements keep their positions.
     package var signInPolicy: Policy? {
         guard statements.contains(where: { $0.isAllow && $0.isForSignIn }) else { return nil }
-        let statements = statements.map { statement in
-            guard statement.isAllow, !statement.isForSignIn else { return statement }
-            return Statement(
-                sid: statement.sid, isAllow: true, principals: InvertibleList(entries: [], isInverted: false),
-                actions: statement.actions,
-                resources: statement.resources, conditions: statement.conditions)
-        }
-        return Policy(statements, for: use)
+        return Policy(statements.map { $0.isAllow && !$0.isForSignIn ? $0.withoutPrincipals : $0 }, for: use)
     }
 
     /// Whether this trust policy admits people because they have a grant.

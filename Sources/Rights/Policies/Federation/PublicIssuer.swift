@@ -19,8 +19,6 @@ struct PublicIssuer: Sendable {
     /// The claims that identify an owner. Error messages recommend the first two.
     let ownerClaims: KeyValuePairs<String, OwnerLocation>
 
-    fileprivate static let codeberg = "codeberg.org/api/actions"
-
     private static let issuersByName: [String: PublicIssuer] = [
         "token.actions.githubusercontent.com": PublicIssuer(ownerClaims: [
             "sub": .afterLabel, "job_workflow_ref": .firstSegment, "workflow_ref": .firstSegment,
@@ -32,7 +30,7 @@ struct PublicIssuer: Sendable {
             "sub": .afterLabel, "namespace_id": .whole, "namespace_path": .firstSegment, "project_id": .whole,
             "project_path": .firstSegment,
         ]),
-        codeberg: PublicIssuer(ownerClaims: [
+        "codeberg.org/api/actions": PublicIssuer(ownerClaims: [
             "sub": .afterLabel, "repository": .firstSegment, "workflow_ref": .firstSegment, "repository_id": .whole,
             "repository_owner": .whole, "repository_owner_id": .whole,
         ]),
@@ -56,17 +54,17 @@ struct PublicIssuer: Sendable {
 }
 
 extension Statement {
-    /// Returns Codeberg if a Deny, or a condition on neither owner nor audience, may keep outsiders out. Release 0.10.0
-    /// accepted such policies, so they are reported as a ``TrustExposure`` and not refused.
-    func exemptIssuer(hasDeny: Bool) -> Issuer? {
-        guard let issuer = Issuer(provider: PublicIssuer.codeberg), let publicIssuer = PublicIssuer.named(issuer) else {
-            return nil
+    /// The ways in which the statement allows tokens that anyone can get. A Deny elsewhere does not count, since
+    /// nothing proves that it excludes every outsider.
+    var publicExposures: [TrustExposure] {
+        guard isAllow, covers(PolicyReader.assumeRoleWithWebIdentity) else { return [] }
+        return (principals?.entries ?? []).compactMap { principal in
+            if principal == .everyone { return conditions.contains(where: \.excludesPublicTokens) ? nil : .allIssuers }
+            guard case .federated(let provider) = principal, let issuer = Issuer(provider: provider),
+                PublicIssuer.named(issuer) != nil, !restrictsOwner(at: issuer)
+            else { return nil }
+            return .publicIssuer(issuer.name)
         }
-        let checkedClaims = publicIssuer.ownerClaims.map(\.key) + ["aud"]
-        let hasOtherCondition = conditions.contains {
-            !checkedClaims.contains(issuer.claim(referencedBy: $0.key) ?? "")
-        }
-        return hasDeny || hasOtherCondition ? issuer : nil
     }
 
     /// Whether the conditions admit only tokens, or signed-in people, of specific owners. Always false for a non-public

@@ -9,39 +9,48 @@ package enum TrustExposure: Hashable, Sendable {
     /// Every token of an issuer that is not known to be public.
     case allSubjects(String)
 
-    /// Whether the role can be assumed without an account in this cluster or on a private platform.
+    /// Whether the policy names callers who need no account in this cluster or on a private platform.
     package var isPublic: Bool {
         switch self {
         case .allIssuers, .publicIssuer: true
         case .allAccounts, .allSubjects: false
         }
     }
+
+    /// What the exposure means for the role, and how to end it.
+    package var explanation: String {
+        switch self {
+        case .allIssuers:
+            "The role is suspended, since its trust policy admits every token of every identity provider. "
+                + "Name the principals in that policy."
+        case .publicIssuer(let issuer):
+            "The role is suspended, since anybody can get a token from \(issuer), and its trust policy names no owner. "
+                + "Add a condition on \(issuer):sub that names the owner to each Allow for that issuer."
+        case .allAccounts:
+            "Every account of the cluster can assume the role. Name the principals in its trust policy."
+        case .allSubjects(let issuer):
+            "Every user and program of \(issuer) can assume the role. Add a condition on \(issuer):sub."
+        }
+    }
 }
 
 extension Policy {
-    /// A trust policy's most severe exposure; nil if it names everyone that it allows. New policies cannot be public,
-    /// but stored ones may be.
-    package var trustExposure: TrustExposure? {
-        let allExposures = statements.filter(\.isAllow).flatMap(exposures)
-        return allExposures.first(where: \.isPublic) ?? allExposures.first
-    }
+    /// A trust policy's most severe exposure; nil if it names everyone that it allows.
+    package var trustExposure: TrustExposure? { suspension ?? statements.filter(\.isAllow).flatMap(exposures).first }
 
     private func exposures(by statement: Statement) -> [TrustExposure] {
         var result: [TrustExposure] = []
         let principals = statement.principals?.entries ?? []
         let conditions = statement.conditions
-        if principals.contains(.everyone), !conditions.contains(where: \.excludesPublicTokens) {
-            if isOpen(statement, to: PolicyReader.assumeRoleWithWebIdentity) { result.append(.allIssuers) }
-            if isOpen(statement, to: PolicyReader.assumeRole), !conditions.contains(where: \.restrictsCaller) {
-                result.append(.allAccounts)
-            }
+        if principals.contains(.everyone), isOpen(statement, to: PolicyReader.assumeRole),
+            !conditions.contains(where: { $0.excludesPublicTokens || $0.restrictsCaller })
+        {
+            result.append(.allAccounts)
         }
         guard isOpen(statement, to: PolicyReader.assumeRoleWithWebIdentity) else { return result }
         for case .federated(let provider) in principals {
-            guard let issuer = Issuer(provider: provider) else { continue }
-            if PublicIssuer.named(issuer) != nil {
-                if !statement.restrictsOwner(at: issuer) { result.append(.publicIssuer(issuer.name)) }
-            } else if !conditions.contains(where: { $0.selectsTokens(of: issuer) }) {
+            guard let issuer = Issuer(provider: provider), PublicIssuer.named(issuer) == nil else { continue }
+            if !conditions.contains(where: { $0.selectsTokens(of: issuer) }) {
                 result.append(.allSubjects(issuer.name))
             }
         }

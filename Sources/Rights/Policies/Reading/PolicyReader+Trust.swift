@@ -10,33 +10,24 @@ extension PolicyReader {
     /// principals.
     mutating func readTrustStatements(_ statements: [Statement]) -> [Statement] {
         if !isStored {
-            let relevant = statements.filter { $0.covers(Self.assumeRoleWithWebIdentity) }
-            let hasDeny = relevant.contains { !$0.isAllow }
-            for statement in relevant where statement.isAllow { checkIsRestricted(statement, hasDeny: hasDeny) }
+            for statement in statements { checkIsRestricted(statement) }
             checkIssuersOfKeys(statements)
         }
         return statements.map(\.withoutHostNameGrants)
     }
 
-    private mutating func checkIsRestricted(_ statement: Statement, hasDeny: Bool) {
-        let principals = statement.principals?.entries ?? []
-        let exemptIssuer = statement.exemptIssuer(hasDeny: hasDeny)
-        if principals.contains(.everyone), !statement.conditions.contains(where: \.excludesPublicTokens),
-            !statement.conditions.contains(where: { exemptIssuer?.claim(referencedBy: $0.key) != nil && $0.requiresKey }
-            )
-        {
-            recordViolation(.openToAllIssuers)
-        }
-        var checkedIssuers: Set<String> = []
-        for case .federated(let provider) in principals {
-            guard let issuer = Issuer(provider: provider), let publicIssuer = PublicIssuer.named(issuer),
-                checkedIssuers.insert(issuer.name).inserted, issuer.name != exemptIssuer?.name,
-                !statement.restrictsOwner(at: issuer)
+    private mutating func checkIsRestricted(_ statement: Statement) {
+        let exposures = statement.publicExposures
+        if exposures.contains(.allIssuers) { return recordViolation(.openToAllIssuers) }
+        guard case .publicIssuer(let name)? = exposures.first else { return }
+        for case .federated(let provider) in statement.principals?.entries ?? [] {
+            guard let issuer = Issuer(provider: provider), issuer.name == name,
+                let publicIssuer = PublicIssuer.named(issuer)
             else { continue }
-            recordViolation(
+            return recordViolation(
                 .openToPublic(
                     provider: Self.excerpt(provider[...]),
-                    keys: publicIssuer.ownerClaims.prefix(2).map { "\(issuer.name):\($0.key)" }))
+                    keys: publicIssuer.ownerClaims.prefix(2).map { "\(name):\($0.key)" }))
         }
     }
 

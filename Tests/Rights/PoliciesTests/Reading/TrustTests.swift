@@ -49,23 +49,44 @@ struct TrustTests {
         if case .openToPublic? = rule { #expect(!isAccepted) } else { #expect(isAccepted && rule == nil) }
     }
 
-    @Test(arguments: ["codeberg.org/api/actions", github])
-    func `only Codeberg may be limited in other ways`(issuer: String) {
-        let isAccepted = issuer != Self.github
-        let principal = #"{"Federated":"\#(Self.providers)\#(issuer)"}"#
-        let actor = #"{"StringEquals":{"\#(issuer):actor":"ann"}}"#
-        let address = #"{"IpAddress":{"aws:SourceIp":"10.0.0.0/8"}}"#
-        for (principal, condition) in [(principal, actor), (principal, address), (#""*""#, actor)] {
-            #expect((brokenRule(principal, condition) == nil) == isAccepted)
+    @Test(arguments: [
+        github, "gitlab.com", "codeberg.org/api/actions", "accounts.google.com", "agent.buildkite.com",
+        "app.terraform.io",
+    ])
+    func `a public issuer without an owner is refused, and admits nobody if it is stored`(issuer: String) throws {
+        let provider = #"{"Federated":"\#(Self.providers)\#(issuer)"}"#
+        func statement(_ effect: String, _ principal: String, _ condition: String = "{}") -> String {
+            #"{"Effect":"\#(effect)","Principal":\#(principal),"Action":"sts:AssumeRoleWithWebIdentity","Condition":\#(condition)}"#
         }
-        #expect(brokenRule(#""*""#, address) == .openToAllIssuers)
-        #expect(brokenRule(principal, #"{"StringEquals":{"\#(issuer):aud":"a"}}"#) != nil)
-
-        let target = #""Principal":\#(principal),"Action":"sts:AssumeRoleWithWebIdentity""#
+        let actor = #"{"StringEquals":{"\#(issuer):actor":"ann"}}"#
         let others = #"{"StringNotLike":{"\#(issuer):sub":"repo:acme/*"}}"#
-        let statements = #"{"Effect":"Allow",\#(target)},{"Effect":"Deny",\#(target),"Condition":\#(others)}"#
-        let policy = try? Policy(#"{"Version":"2012-10-17","Statement":[\#(statements)]}"#, for: .trust)
-        #expect((policy != nil) == isAccepted)
+        let service = #"{"Effect":"Allow","Principal":{"Service":"lambda.amazonaws.com"},"Action":"sts:AssumeRole"}"#
+        let role = try #require(ResourceName(arn: "arn:aws:iam::123456789012:role/app"))
+        func admitted(by statements: [String]) throws -> [Bool] {
+            let policy = try Policy(stored: Example.document(statements.joined(separator: ",")), for: .trust)
+            let requests: [(Caller, String)] = [
+                (.webIdentity(provider: Self.providers + issuer), "sts:AssumeRoleWithWebIdentity"),
+                (.service("lambda.amazonaws.com"), "sts:AssumeRole"),
+            ]
+            return requests.map { caller, action in
+                CallerPolicies.none.decide(
+                    AccessRequest(caller: caller, action: Action(action), resource: role), resourcePolicy: policy
+                ) { .text($0 == ConditionKey("\(issuer):sub") ? "repo:acme/app" : "ann") }.isAllowed
+            }
+        }
+        let owned = statement("Allow", provider, #"{"StringEquals":{"\#(issuer):sub":"repo:acme/app"}}"#)
+        #expect(try admitted(by: [owned, service]) == [true, true])
+        for open in [
+            statement("Allow", provider), statement("Allow", provider, actor), statement("Allow", #""*""#, actor),
+            statement("Allow", provider, #"{"IpAddress":{"aws:SourceIp":"10.0.0.0/8"}}"#),
+            statement("Allow", provider, #"{"StringEquals":{"\#(issuer):aud":"a"}}"#),
+            statement("Allow", provider) + "," + statement("Deny", provider, others),
+        ] {
+            let document = Example.document([owned, service, open].joined(separator: ","))
+            #expect(throws: PolicyError.self) { try Policy(document, for: .trust) }
+            #expect(try Policy(stored: document, for: .trust).trustExposure?.isPublic == true)
+            #expect(try admitted(by: [owned, service, open]) == [false, false])
+        }
     }
 
     @Test func `a wildcard principal includes public issuers, so it needs a restricting condition`() {
