@@ -8,6 +8,8 @@ package struct IdentityFailure: Error, Equatable, Sendable {
         case limitExceeded = "LimitExceeded"
         case malformedPolicyDocument = "MalformedPolicyDocument"
         case noSuchEntity = "NoSuchEntity"
+        /// Conclave's own, for a call with a ``PolicyHash``.
+        case policyChanged = "PolicyChanged"
         /// Clients retry after this error.
         case serviceFailure = "ServiceFailure"
         case validationError = "ValidationError"
@@ -16,7 +18,7 @@ package struct IdentityFailure: Error, Equatable, Sendable {
             switch self {
             case .invalidInput, .malformedPolicyDocument, .validationError: 400
             case .noSuchEntity: 404
-            case .deleteConflict, .entityAlreadyExists, .limitExceeded: 409
+            case .deleteConflict, .entityAlreadyExists, .limitExceeded, .policyChanged: 409
             case .serviceFailure: 500
             }
         }
@@ -43,6 +45,9 @@ package struct IdentityFailure: Error, Equatable, Sendable {
         .limitExceeded,
         "The policy documents of this entity have more than \(Quota.documentBytesMax) bytes together. Remove white space from them."
     )
+    package static let policyChanged = IdentityFailure(
+        .policyChanged,
+        "The policy has changed since it was read, so nothing was saved. Read it again, and repeat the edit.")
     static let invalidMarker = IdentityFailure(.validationError, "Invalid Marker.")
     /// The double space matches AWS's message.
     static let unreadableARN = IdentityFailure(.validationError, "Invalid ARN:  Could not be parsed!")

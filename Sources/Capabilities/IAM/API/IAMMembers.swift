@@ -1,4 +1,5 @@
 internal import API
+internal import Identities
 internal import Policies
 
 /// The parsed parameters of an IAM operation.
@@ -52,6 +53,8 @@ struct IAMMembers {
     mutating func required(_ name: String, _ shape: IAMText) -> String {
         optional(name, shape) ?? reportMissing(name, shape)
     }
+
+    mutating func expectedPolicyHash() -> String? { optional(PolicyHash.memberName, PolicyHash.shape) }
 
     /// Reports a missing required member. As in all of IAM's validation errors, the message shows no value.
     private mutating func reportMissing<Kind: Shape>(_ name: String, _ shape: Kind) -> Kind.Value {

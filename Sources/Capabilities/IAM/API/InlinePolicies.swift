@@ -22,9 +22,11 @@ enum PutInlinePolicy<Target: PolicyHolderTarget>: IAMChange {
         let name: String
         let policyName: String
         let document: String
+        let expectedHash: String?
 
         init(reading members: inout IAMMembers) {
             document = members.required("PolicyDocument", IAMShapes.document)
+            expectedHash = members.expectedPolicyHash()
             policyName = members.required("PolicyName", IAMShapes.newName)
             name = members.required(Target.memberName, Target.shape)
         }
@@ -33,6 +35,9 @@ enum PutInlinePolicy<Target: PolicyHolderTarget>: IAMChange {
     static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> NoResult
     {
+        try PolicyHash.require(request.expectedHash) { () throws(IdentityFailure) in
+            try? iam.inlinePolicy(request.policyName, on: Target.holder(request.name)).document
+        }
         try iam.putInlinePolicy(request.policyName, request.document, on: Target.holder(request.name))
         return NoResult()
     }

@@ -11,11 +11,13 @@ enum CreatePolicyVersion: IAMChange {
         typealias Target = PolicyTarget
         let name: String
         let document: String
+        let expectedHash: String?
         let isDefault: Bool
 
         init(reading members: inout IAMMembers) {
             name = members.required("PolicyArn", IAMShapes.arn)
             document = members.required("PolicyDocument", IAMShapes.document)
+            expectedHash = members.expectedPolicyHash()
             isDefault = members.optional("SetAsDefault", QueryBoolean()) ?? false
         }
     }
@@ -23,6 +25,9 @@ enum CreatePolicyVersion: IAMChange {
     static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> ElementOutput
     {
+        try PolicyHash.require(request.expectedHash) { () throws(IdentityFailure) in
+            try iam.policyVersion(iam.policy(request.name).defaultVersion, of: request.name).document
+        }
         let version = try iam.createPolicyVersion(
             request.name, document: request.document, asDefault: request.isDefault, at: call.epochSeconds)
         return ElementOutput("PolicyVersion") { $0.policyVersion(version, withDocument: false) }

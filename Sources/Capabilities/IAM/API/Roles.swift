@@ -176,9 +176,11 @@ enum UpdateAssumeRolePolicy: IAMChange {
         typealias Target = RoleTarget
         let name: String
         let document: String
+        let expectedHash: String?
 
         init(reading members: inout IAMMembers) {
             document = members.required("PolicyDocument", IAMShapes.document)
+            expectedHash = members.expectedPolicyHash()
             name = members.required("RoleName", IAMShapes.name)
         }
     }
@@ -186,6 +188,9 @@ enum UpdateAssumeRolePolicy: IAMChange {
     static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> NoResult
     {
+        try PolicyHash.require(request.expectedHash) { () throws(IdentityFailure) in
+            try iam.role(request.name).trustPolicy
+        }
         try iam.updateTrustPolicy(request.document, ofRole: request.name)
         return NoResult()
     }

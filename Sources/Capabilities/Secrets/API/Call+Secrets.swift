@@ -1,5 +1,6 @@
 package import API
 internal import Access
+internal import Crypto
 internal import Keyring
 package import State
 
@@ -75,6 +76,23 @@ extension Call {
     package func policy(_ target: SecretTarget) throws(APIError) -> Reply<StoredPolicy> {
         let address = try address(target)
         return try withAPIErrors { () throws(StateFailure) in try state.policy(address) }
+    }
+
+    /// Returns the secret's stored resource policy, and a call whose write `apply` refuses once that policy has changed.
+    /// The whole call then runs again.
+    package func pinningPolicy(of target: SecretTarget) throws(APIError) -> Reply<(call: Call, policy: String?)> {
+        let address = try address(target)
+        return try withAPIErrors { () throws(StateFailure) in
+            try state.read(address.key) { store in try store.secrets.recordAndAttributes(at: address)?.attributes }
+        }.map { attributes throws(APIError) in
+            guard let attributes else { throw .secretNotFound }
+            let fingerprint = attributes.fingerprint
+            guard state.permit?.resourceFingerprint ?? fingerprint == fingerprint else { throw .accessChanged }
+            var call = self
+            call.state.permit = Permit(
+                accountRevisions: state.permit?.accountRevisions ?? [], resourceFingerprint: fingerprint)
+            return (call, attributes.policy)
+        }
     }
 
     /// Resolves the secret and proposes a command on it. `command` is called again if the secret is replaced by another

@@ -1,4 +1,5 @@
 internal import API
+internal import Identities
 internal import JSON
 internal import Policies
 internal import Replicas
@@ -37,12 +38,14 @@ package enum PutResourcePolicy: SecretOperation {
         let policy: String
         let blocksPublicPolicy: Bool?
         let policyName: String?
+        let expectedHash: String?
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
             policy = members.required("ResourcePolicy", Shapes.resourcePolicy)
             blocksPublicPolicy = members.optional("BlockPublicPolicy", BooleanShape())
             policyName = members.optional("PolicyName", Shapes.policyName)
+            expectedHash = members.optional(PolicyHash.memberName, PolicyHash.shape)
         }
     }
 
@@ -59,7 +62,9 @@ package enum PutResourcePolicy: SecretOperation {
                 guard input.blocksPublicPolicy != true || !policy.parsed.isPublic else {
                     throw APIError(.publicPolicy, APIError.publicPolicyMessage)
                 }
-                return try call.change(secret) { secret in .putResourcePolicy(secret, policy: policy.storedText) }
+                return try call.expectingPolicy(input.expectedHash, of: secret).flatMap { call throws(APIError) in
+                    try call.change(secret) { secret in .putResourcePolicy(secret, policy: policy.storedText) }
+                }
             }.map { outcome throws(APIError) in PolicyOutput(secret: try SecretOutput(outcome)) }
     }
 }
@@ -71,14 +76,27 @@ package enum PutResourcePolicy: SecretOperation {
 enum DeleteResourcePolicy: SecretOperation {
     static let name = "DeleteResourcePolicy"
 
-    static func run(_ input: PolicyInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<PolicyOutput>
-    {
-        try PolicyName.checkWritable(input.policyName)
+    struct Input: SecretInput {
+        let policy: PolicyInput
+        let expectedHash: String?
+
+        var secretID: String { policy.secretID }
+
+        init(reading members: inout Members) {
+            policy = PolicyInput(reading: &members)
+            expectedHash = members.optional(PolicyHash.memberName, PolicyHash.shape)
+        }
+    }
+
+    static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<PolicyOutput> {
+        try PolicyName.checkWritable(input.policy.policyName)
         return try call.whenCurrent().flatMap { call throws(APIError) in
             // Rechecks the caller, since a root's key may have been disabled while this node was lagging. For a write,
             // `apply` would detect that.
             _ = try call.services.authorizer.permissions(of: call)
-            return try call.require(secret).flatMap { record throws(APIError) in
+            return try call.expectingPolicy(input.expectedHash, of: secret)
+        }.flatMap { (call: Call) throws(APIError) -> Reply<PolicyOutput> in
+            try call.require(secret).flatMap { record throws(APIError) -> Reply<PolicyOutput> in
                 // A replica of another region's secret must refuse, whether or not it has a policy.
                 guard record.readOnlyRefusal == nil else { return try delete(from: secret, call) }
                 return try call.policy(secret).flatMap { storedPolicy throws(APIError) in

@@ -27,6 +27,17 @@ extension Call {
         }
     }
 
+    /// Returns a call whose write is applied only while the secret's policy has the expected ``PolicyHash``, if any.
+    func expectingPolicy(_ hash: String?, of secret: SecretTarget) throws(APIError) -> Reply<Call> {
+        guard let hash else { return .now(self) }
+        return try pinningPolicy(of: secret).flatMap { call, storedText throws(APIError) in
+            try displayText(policy: storedText).map { text throws(APIError) in
+                try PolicyHash.require(hash, matches: text)
+                return call
+            }
+        }
+    }
+
     /// Returns a stored document as its author wrote it, byte for byte, except that users and roles appear under their
     /// current ARNs. A deleted principal appears as its unique ID.
     func displayText(policy storedText: String?) throws(APIError) -> Reply<String?> {

@@ -1,4 +1,5 @@
 internal import API
+internal import Identities
 internal import JSON
 internal import Policies
 internal import State
@@ -72,6 +73,13 @@ enum KeyPolicy {
 extension Call {
     func rootARN(of account: AccountID) -> String { "arn:\(services.scope.partition):iam::\(account):root" }
 
+    /// Returns the key's policy with the current ARNs of its users and roles.
+    fileprivate func displayPolicy(of key: LoadedKey) throws(APIError) -> String {
+        try PolicyText.replacingPrincipals(in: key.record.policy) { id throws(APIError) in
+            try services.identities.arn(ofPrincipal: id)
+        }
+    }
+
     /// Converts a principal to its stored form: the unique ID for a user or role, and the root ARN for an account.
     ///
     /// - Parameter notFoundError: The error to throw if the principal does not exist.
@@ -91,11 +99,13 @@ extension KMS {
             let keyAndPolicyName: GetKeyPolicy.Input
             let policy: String
             let skipsLockoutCheck: Bool
+            let expectedHash: String?
 
             init(reading members: inout Members) {
                 keyAndPolicyName = GetKeyPolicy.Input(reading: &members)
                 policy = members.required("Policy", KMSShapes.policy)
                 skipsLockoutCheck = members.flag("BypassPolicyLockoutSafetyCheck")
+                expectedHash = members.optional(PolicyHash.memberName, PolicyHash.shape)
             }
         }
 
@@ -109,6 +119,7 @@ extension KMS {
         }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+            if let hash = input.expectedHash { try PolicyHash.require(hash, matches: call.displayPolicy(of: key)) }
             var record = key.record
             record.policy = try KeyPolicy.storedForm(input.policy, call)
             let proposedKey = try LoadedKey(record, basis: key.basis, in: call.services.keys.inventory)
@@ -134,10 +145,7 @@ extension KMS {
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> ClosureOutput {
             guard input.name == KeyPolicy.name else { throw APIError(.kms(.notFound), "No such policy exists") }
-            let identities = call.services.identities
-            let policyWithARNs = try PolicyText.replacingPrincipals(in: key.record.policy) { id throws(APIError) in
-                try identities.arn(ofPrincipal: id)
-            }
+            let policyWithARNs = try call.displayPolicy(of: key)
             return ClosureOutput { json in
                 json.member("Policy", policyWithARNs)
                 json.member("PolicyName", KeyPolicy.name)
