@@ -17,6 +17,8 @@ struct ApplyClient {
     struct Outcome {
         var warnings: [String] = []
         var newWebhook: NewWebhook?
+        /// To throw once the signing key is printed, which cannot be read again.
+        var failure: (any Error)?
     }
 
     struct NewWebhook: Encodable {
@@ -47,7 +49,25 @@ struct ApplyClient {
         try node().send(DescribeNodeStateRequest())
     }
 
-    func plan(_ query: GrantQuery, after changes: GrantQuery.NodeChanges = .init()) async throws -> GrantPlan {
+    /// Whether a file of this name manages grants. False on a node whose account is not chosen.
+    func hasGrants(ofFile name: String) async throws -> Bool {
+        guard !isOnNode || account != nil else { return false }
+        return try await ask(GrantQuery(name: name)).managedBy?.contains(name) == true
+    }
+
+    /// - Parameter dropsSafeguards: Whether grants may lose an approval or a second factor.
+    func plan(
+        _ grants: [DeclaredGrant], ofFile name: String, dropsSafeguards: Bool, after changes: GrantQuery.NodeChanges
+    ) async throws -> GrantPlan {
+        var plan = try await ask(GrantQuery(name: name, grants: grants, prune: true), after: changes)
+        if !dropsSafeguards { plan.remarks.blockers += plan.lostSafeguards }
+        if plan.remarks.problems.isEmpty, plan.lacksApprovalCheck {
+            try plan.checkApprovals(among: try await ask(GrantQuery(name: name)).grants ?? [])
+        }
+        return plan
+    }
+
+    func ask(_ query: GrantQuery, after changes: GrantQuery.NodeChanges = .init()) async throws -> GrantPlan {
         guard case .api(let client) = transport else {
             return try node().send(PlanGrantsRequest(account: chosenAccount(), query: query, after: changes))
         }
@@ -92,12 +112,9 @@ struct ApplyClient {
             guard let grant = change.item, grant.right.takesPattern, let pattern = try? SecretPattern(grant.pattern),
                 !failedKinds.contains(pattern.isForParameters), seen.insert(grant.pattern).inserted
             else { continue }
-            guard seen.count <= Self.searchedPatternCountMax else {
-                return FileHandles.printToStandardError(
-                    "Warning: only the first \(Self.searchedPatternCountMax) new patterns were checked for typos.")
-            }
+            guard seen.count <= Self.searchedPatternCountMax else { return }
             do {
-                if let text = try await warning(about: pattern) { FileHandles.printToStandardError("Warning: \(text)") }
+                if let text = try await warning(about: pattern) { FileHandles.warn(text) }
             } catch { failedKinds.insert(pattern.isForParameters) }
         }
     }
@@ -120,9 +137,7 @@ struct ApplyClient {
             outcome = Outcome(warnings: warnings, newWebhook: key.map { NewWebhook(name: name, signingKey: $0) })
         }
         do { try node().send(SetManagedByRequest(files: new.managedBy, kind: .receiver, name: name)) } catch {
-            // Throwing would lose the signing key, which cannot be read again.
-            guard outcome.newWebhook != nil else { throw error }
-            outcome.warnings.append("the file does not manage \(new.item.label) yet (\(error)); apply it again")
+            outcome.failure = error
         }
         return outcome
     }

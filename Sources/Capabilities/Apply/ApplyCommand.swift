@@ -13,24 +13,27 @@ struct ApplyCommand: AsyncParsableCommand {
         commandName: "apply", abstract: "Make grants and settings match a YAML file.",
         discussion: """
             The file has a name and a list of grants, whose keys are the flags of 'access grant'. On a node it may \
-            also have sign-in, providers, snapshot-schedule and receivers. An absent section is left alone.
+            also have sign-in, providers, snapshot-schedule and receivers, which are left alone if absent.
 
               name: production
               grants:
                 - {team: payments, read: prod/payments/*}
                 - {team: payments, write: prod/*, approvers: security}
 
-            The plan also names the other rights that give access. Access that somebody has revoked or narrowed by \
-            hand is not given back, and fails the run. The exit status is 2 for an error, and 1 if --dry-run finds a difference.
+            A grant ends when it leaves the file of that name; a grant of no file is never touched. The plan also names \
+            the other rights that give access. Access that somebody has revoked or narrowed by hand is not given \
+            back, and fails the run. The exit status is 2 for an error, and 1 if --dry-run finds a difference.
 
             Example:
               conclave apply --export > access.yaml
-              conclave apply access.yaml --prune
+              conclave apply access.yaml
             """)
 
     /// The output of `--format json`.
     private struct Report: Encodable {
         let changes: [ChangeSummary]
+        /// The approvals that the changes bypass.
+        let bypasses: [String]
         let drift: [String]
         /// Includes the other rights.
         let notes: [String]
@@ -49,7 +52,11 @@ struct ApplyCommand: AsyncParsableCommand {
 
     @Argument(help: "The YAML file, or '-' for standard input.")
     var file: String?
-    @Flag(help: "Also remove what a file of this name has applied, and no longer declares.")
+    @Flag(
+        help: """
+            Also remove providers and receivers that have left the file, a grant's approval or second factor, and \
+            snapshots that the new schedule does not keep.
+            """)
     var prune = false
     @Flag(help: "With --dry-run: also exit with 1 if anything besides the file, functions and runners gives access.")
     var strict = false
@@ -101,7 +108,7 @@ struct ApplyCommand: AsyncParsableCommand {
     private func printExport() async throws {
         let client = try ApplyClient(options.connect(), account: account)
         var file = ApplyFile(name: name ?? "main")
-        let answer = try await client.plan(GrantQuery(name: file.name))
+        let answer = try await client.ask(GrantQuery(name: file.name))
         var notes = answer.remarks.notes
         var namesInUse = Set(answer.managedBy ?? [])
         file.grants = answer.grants
@@ -115,10 +122,6 @@ struct ApplyCommand: AsyncParsableCommand {
             namesInUse.formUnion(state.providers.flatMap(\.managedBy) + state.receivers.flatMap(\.managedBy))
         }
         if name == nil, namesInUse.count == 1 { file.name = namesInUse.removeFirst() }
-        for other in namesInUse.sorted() where other != file.name {
-            FileHandles.printToStandardError(
-                "Warning: the file '\(other.asOneLine)' manages some of this, which '\(file.name)' cannot remove.")
-        }
         FileHandles.print(file.yaml)
         for note in notes { FileHandles.printToStandardError("Not exported: \(note.asOneLine)") }
     }
@@ -137,7 +140,8 @@ struct ApplyCommand: AsyncParsableCommand {
         let plan = try await makePlan(file, at: path, secrets, client)
         let remarks = plan.remarks
         var report = Report(
-            changes: plan.summaries, drift: remarks.drift, notes: remarks.notes, otherRights: plan.otherRights,
+            changes: plan.summaries, bypasses: plan.bypasses, drift: remarks.drift, notes: remarks.notes,
+            otherRights: plan.otherRights,
             serviceRoles: plan.serviceRoles, matches: plan.matches, warnings: [])
         // The JSON is printed after a failure too, since it may hold a signing key that is shown only once.
         let outcome: Result<Bool, any Error>
@@ -186,8 +190,17 @@ struct ApplyCommand: AsyncParsableCommand {
         let node =
             (file.hasNodeSections || client.isOnNode) && !onlyGrants
             ? NodePlan(file, try client.nodeState(), secrets, prunes: prune, allowsNewIssuer: allowNewIssuer) : nil
-        let query = GrantQuery(name: file.name, grants: file.grants, prune: prune)
-        let grants = file.grants == nil ? nil : try await client.plan(query, after: node?.effectOnGrants ?? .init())
+        var grants: GrantPlan?
+        if let declared = file.grants {
+            grants = try await client.plan(
+                declared, ofFile: file.name, dropsSafeguards: prune, after: node?.effectOnGrants ?? .init())
+        } else if try await client.hasGrants(ofFile: file.name) {
+            // Neither reading is safe: the file may be cut short, or its grants may be meant to end.
+            try Self.throwIfAny([
+                "'\(path)' has no 'grants', but the name '\(file.name)' manages some; put them back, write "
+                    + "'grants: []' to remove them, or change 'name' if they are another file's"
+            ])
+        }
         let plan = Plan(node: node, grants: grants)
         try Self.throwIfAny(
             plan.remarks.problems.map { problem in
@@ -210,24 +223,24 @@ struct ApplyCommand: AsyncParsableCommand {
         defer { progress.end() }
         for step in plan.steps {
             progress.update("Applying", done: report.applied, of: plan.steps.count)
-            let outcome: ApplyClient.Outcome
             do {
                 if case .receiver(let change) = step, change.replacesItem, let update = plan.updateBeforeReplacement {
                     try client.record(update)
                 }
-                outcome = try await client.perform(step, secrets)
+                let outcome = try await client.perform(step, secrets)
+                warn(outcome.warnings, &report)
+                if let webhook = outcome.newWebhook {
+                    report.webhooks.append(webhook)
+                    let line = "The signing key of \(webhook.name), which is shown only once: \(webhook.signingKey)\n"
+                    if options.format == .text { try FileHandles.printCredential(SecretBytes(utf8: line)) }
+                }
+                if let failure = outcome.failure { throw failure }
             } catch {
                 throw CommandFailure(
                     "\(step.summary.item.asOneLine): \(error)\nStopped after \(report.applied) of "
                         + "\(plan.steps.count) changes. Run the command again to continue.")
             }
             report.applied += 1
-            warn(outcome.warnings, &report)
-            if let webhook = outcome.newWebhook {
-                report.webhooks.append(webhook)
-                let line = "The signing key of \(webhook.name), which is shown only once: \(webhook.signingKey)\n"
-                if options.format == .text { try FileHandles.printCredential(SecretBytes(utf8: line)) }
-            }
         }
         progress.end()
         if plan.remarks.unappliedCount == 0 {
@@ -245,7 +258,7 @@ struct ApplyCommand: AsyncParsableCommand {
 
     private func warn(_ warnings: [String], _ report: inout Report) {
         report.warnings += warnings
-        for warning in warnings { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
+        for warning in warnings { FileHandles.warn(warning.asOneLine) }
     }
 
     private static func throwIfAny(_ errors: [String]) throws {

@@ -35,12 +35,12 @@ struct ModelCluster {
         let nodePlan = NodePlan(file, node, FileSecrets(), prunes: prunes, allowsNewIssuer: allowsNewIssuer)
         let effect = nodePlan.effectOnGrants
         let editor = GrantEditor(identities: identities, signIn: effect.signIn ?? editor.signIn, now: editor.now)
-        let planner = file.grants.map {
-            GrantPlanner(
-                $0, Reconciler(fileName: name, prunes: prunes), editor: editor,
-                changesIdentities: effect.changesIdentities)
+        let grants = file.grants.map {
+            var plan = GrantPlanner($0, file: name, editor: editor, changesIdentities: effect.changesIdentities).plan
+            if !prunes { plan.remarks.blockers += plan.lostSafeguards }
+            return plan
         }
-        return Plan(node: nodePlan, grants: planner?.plan)
+        return Plan(node: nodePlan, grants: grants)
     }
 
     @discardableResult

@@ -21,13 +21,17 @@ struct OwnershipTests {
 
     private mutating func grantByHand() throws { _ = try cluster.identities.putGrant(grant, roleID: "AROAP", at: 0) }
 
-    @Test mutating func `only --prune with the same name and a present section removes`() throws {
-        try cluster.apply(team)
-        #expect(try cluster.plan("grants: []", prunes: false).actions == [])
-        #expect(try cluster.plan("grants: []", prunes: false).hasDifferences)
+    @Test(arguments: DeclaredGrant.Kind.allCases)
+    mutating func `a grant ends when it leaves the file of its name, or is narrowed`(kind: DeclaredGrant.Kind) throws {
+        _ = try cluster.identities.createGroup("app", id: "AGPAAPP", at: 0)
+        let grantee = "\(kind.rawValue): \(kind.isRepository ? "a/b, branch: main" : "app")"
+        try cluster.apply("grants: [{\(grantee), write: a/*}]")
         #expect(try !cluster.plan("grants: []", name: "other").hasDifferences)
-        #expect(try !cluster.plan("receivers: []").hasDifferences)
-        #expect(try cluster.plan("grants: []").actions == [.remove])
+        for entry in ["\(grantee), read: a/*", "\(grantee), read: a/b"] {
+            #expect(try cluster.apply("grants: [{\(entry)}]", prunes: false).actions == [.add, .remove])
+            #expect(try cluster.grants == [cluster.grant(entry)])
+        }
+        #expect(try cluster.apply("grants: []", prunes: false).actions == [.remove] && cluster.grants == [])
     }
 
     @Test mutating func `adoption keeps the grant's ID, and dropping a safeguard needs --prune`() throws {
@@ -56,7 +60,7 @@ struct OwnershipTests {
         #expect(try cluster.plan("grants: [{team: ops, read: a/*, approvers: x}]").remarks.problems.count == 1)
         let release = try cluster.apply("grants: []")
         #expect(release.actions == [.release])
-        #expect(release.remarks.warnings == ["team ops: read a/* stays in force until the file 'other' prunes it too"])
+        #expect(release.summaries.map(\.details) == [["stays while the file 'other' declares it"]])
         #expect(
             try cluster.plan("grants: []").remarks.notes == ["only a file named 'other' can remove team ops: read a/*"])
         #expect(try cluster.apply("grants: []", name: "other").actions == [.remove])
@@ -77,6 +81,7 @@ struct OwnershipTests {
         #expect(try cluster.plan(text).actions == [])
         #expect(try cluster.plan(text).remarks.drift.count == 1)
         #expect(try cluster.plan("grants: []").remarks.drift.count == (isTimed ? 0 : 1))
+        #expect(try cluster.plan("grants: []").remarks.unappliedCount == (isTimed ? 0 : 1))
         #expect(try cluster.plan("grants: []").actions == [])
         #expect(throws: (any Error).self) { try cluster.perform(stale.steps[0]) }
     }
@@ -123,11 +128,6 @@ struct OwnershipTests {
             id: "AROAO", at: 0)
         let plan = try cluster.plan("grants: [{github: a/b, branch: main, read: a}]")
         #expect(plan.actions == [] && plan.remarks.unappliedCount == 1)
-    }
-
-    @Test func `admin on request warns that it can be made permanent`() throws {
-        let plan = try cluster.plan("grants: [{team: ops, admin: true, approvers: x}]")
-        #expect(plan.remarks.warnings.first?.contains("permanent") == true)
     }
 
     @Test(arguments: [

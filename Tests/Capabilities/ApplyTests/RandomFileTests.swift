@@ -12,7 +12,8 @@ struct RandomFileTests {
         ("id: c", "id: c, groups-claim: roles"),
     ].map { $0.isEmpty ? ModelCluster.signInSection : ModelCluster.signInSection.replacing($0, with: $1) }
 
-    private func randomGrants(_ random: inout SplitMix) -> String {
+    /// - Parameter mayConflict: Whether a grant without approval may overlap an approval of the same grantee.
+    private func randomGrants(_ random: inout SplitMix, mayConflict: Bool = false) -> String {
         let people = ["team: ops", #"team: "null: \"é\" #\u200B""#, "person: A@example.org"]
         let others = ["role: APP", "user: app", "github: a/b, branch: main, repository-id: 7"]
         let terms = [
@@ -23,8 +24,9 @@ struct RandomFileTests {
             let isPerson = people.contains(grantee)
             let rights =
                 ["read: a/", "write: a/*", "read: 'ssm:p/*'", "write: '*'"] + (isPerson ? ["admin: true"] : [])
+            let choices = mayConflict ? terms[...] : Bool.random(using: &random) ? terms.prefix(2) : terms.suffix(2)
             for right in rights where Bool.random(using: &random) {
-                entries.append("{\(grantee), \(right)\(isPerson ? terms.randomElement(using: &random) ?? "" : "")}")
+                entries.append("{\(grantee), \(right)\(isPerson ? choices.randomElement(using: &random) ?? "" : "")}")
             }
         }
         return "grants: [\(entries.shuffled(using: &random).joined(separator: ",\n  "))]"
@@ -48,6 +50,22 @@ struct RandomFileTests {
                 name: "main", signIn: cluster.node.signIn, grants: GrantPlan(exporting: cluster.editor).grants)
             #expect(try !cluster.plan(String(export.yaml.trimmingPrefix("name: main\n"))).hasDifferences)
         }
+    }
+
+    /// The command repeats the check from an export if the node lacks it.
+    @Test(arguments: sampled(1...8 as ClosedRange<UInt64>))
+    func `the command and the node find the same defeated approvals`(seed: UInt64) throws {
+        var random = SplitMix(seed: seed)
+        var cluster = try ModelCluster()
+        try cluster.apply(randomGrants(&random))
+        let file = try ApplyFile("name: main\n" + randomGrants(&random, mayConflict: true), path: "f")
+        let grants = try #require(file.grants)
+        let checked = GrantPlanner(grants, file: "main", editor: cluster.editor, changesIdentities: false).plan
+        var unchecked = checked
+        (unchecked.bypasses, unchecked.remarks.problems) = (nil, [])
+        try #require(unchecked.lacksApprovalCheck)
+        try unchecked.checkApprovals(among: cluster.grants)
+        #expect(unchecked == checked)
     }
 
     /// A right is a grant with its terms, under the sign-in settings that decide who its grantee is.

@@ -5,7 +5,7 @@ internal import Identities
 internal import Notifications
 internal import Providers
 
-/// The content of the YAML file. A section that is nil is absent, and the cluster keeps what it has there.
+/// The content of the YAML file. A section that is nil is absent, and removes nothing.
 struct ApplyFile {
     var name: String
     var signIn: DeclaredSignIn?

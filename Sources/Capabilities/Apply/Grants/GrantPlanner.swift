@@ -16,6 +16,8 @@ struct GrantPlan: Codable, Equatable, Sendable {
     var revocationChanges: [RevocationChange]?
     /// The ``OtherRights/serviceRoles``.
     var serviceRoles: [String]?
+    /// The approvals that the plan bypasses in a way that is not refused. Nil if that was not checked.
+    var bypasses: [String]?
     /// What precedes the name in the ARN of a repository's role.
     var roleArnPrefix: String?
     /// Only in an export.
@@ -41,19 +43,22 @@ struct GrantPlanner {
     private var undoneRevocationIDs: Set<String> = []
 
     /// - Parameter changesIdentities: Whether the same file changes who counts as a grantee.
-    init(_ grants: [DeclaredGrant], _ reconciler: Reconciler, editor: GrantEditor, changesIdentities: Bool) {
+    init(_ grants: [DeclaredGrant], file fileName: String, editor: GrantEditor, changesIdentities: Bool) {
         self.editor = editor
         let valid = validate(grants)
-        holdBackConflicts(among: valid, of: reconciler.fileName)
+        holdBackConflicts(among: valid, of: fileName)
         let existing = editor.list()
         plan.remarks.notes = existing.notes
-        var changes = reconciler.changes(from: existing.grants, to: declared, &plan.remarks)
+        var changes = Reconciler(fileName: fileName, prunes: true).changes(
+            from: existing.grants, to: declared, &plan.remarks)
         guard plan.remarks.problems.isEmpty else { return }
         changes = postponingReplacedGrants(in: changes)
-        planRevocations(of: reconciler.fileName, declaring: valid)
-        reportEditedGrants(of: reconciler.fileName)
-        for change in changes { checkTerms(of: change, prunes: reconciler.prunes) }
+        planRevocations(of: fileName, declaring: valid)
+        reportEditedGrants(of: fileName)
         order(changes, changesIdentities: changesIdentities)
+        guard plan.remarks.problems.isEmpty else { return }
+        plan.checkApprovals(
+            from: editor.identities, to: self.editor.identities, issuer: editor.signIn?.issuerName, at: editor.now)
     }
 
     /// Divides the valid grants into ``declared`` and ``unapplied``.
@@ -119,7 +124,7 @@ struct GrantPlanner {
         plan.revocationChanges = changes
     }
 
-    /// An edited grant stays drift after it has left the file, since no plan removes what somebody wrote by hand.
+    /// An edited grant that has left the file fails the run, since no plan removes what somebody wrote by hand.
     private mutating func reportEditedGrants(of fileName: String) {
         func key(_ holder: PolicyHolder?, _ policyName: String?) -> [String?] {
             [holder?.kindName, holder?.name.lowercased(), policyName]
@@ -133,6 +138,7 @@ struct GrantPlanner {
             plan.remarks.drift.append(
                 "\(source.policyLabel) is no longer in the file, but was edited by hand; "
                     + "remove it with 'conclave access revoke'")
+            plan.remarks.unappliedCount += 1
         }
     }
 
@@ -179,21 +185,6 @@ struct GrantPlanner {
             } catch { addProblem(error, of: written, at: index) }
         }
         return valid
-    }
-
-    private mutating func checkTerms(of change: GrantChange, prunes: Bool) {
-        guard !change.changesOnlyOwners else { return }
-        if let new = change.new?.item, new.approval != nil {
-            let warnings = new.right.temporaryAccessWarnings(byApproval: true)
-            plan.remarks.warnings += warnings.map { "\(new.label): \($0)" }
-        }
-        guard let old = change.old?.item else { return }
-        if old.approval != nil {
-            plan.remarks.warnings.append("\(old.label) loses its open requests and approved access")
-        }
-        guard change.new?.item.dropsSafeguard(of: old) == true else { return }
-        let text = "\(old.label) loses its approval or second factor"
-        if prunes { plan.remarks.warnings.append(text) } else { plan.remarks.blockers.append("\(text); add --prune") }
     }
 
     /// Looks each grant up again, since an earlier change may have withdrawn it, or pinned its repository.

@@ -23,6 +23,7 @@ struct GrantQuery: Codable, Sendable {
     var name: String
     /// Nil for an export.
     var grants: [DeclaredGrant]?
+    /// Lets grants lose an approval or a second factor. A node of release 0.13.0 removes no grant without it.
     var prune: Bool?
 
     /// - Parameter call: Nil on the admin socket.
@@ -40,8 +41,7 @@ struct GrantQuery: Codable, Sendable {
             return export
         }
         let planner = GrantPlanner(
-            grants, Reconciler(fileName: name, prunes: prune == true), editor: editor,
-            changesIdentities: node.changesIdentities)
+            grants, file: name, editor: editor, changesIdentities: node.changesIdentities)
         var plan = planner.plan
         guard plan.remarks.problems.isEmpty else { return plan }
         try addOtherRights(of: planner.editor.identities, to: &plan, store, call)
@@ -50,6 +50,7 @@ struct GrantQuery: Codable, Sendable {
             return plan
         }
 
+        if prune != true { plan.remarks.blockers += plan.lostSafeguards }
         // The state machine refuses changes to a copied account.
         if let home = try store.schema.pairedClusters?.homeCluster(of: account, in: store) {
             plan.remarks.blockers.append("region \(home) is home to the account \(account); change it there")
@@ -58,7 +59,7 @@ struct GrantQuery: Codable, Sendable {
             plan.remarks.blockers.append("you cannot apply this plan: \(GrantEditor.message(of: error))")
         }
         let warnings =
-            try peopleWarnings(planner, in: account, services) + removalWarnings(planner)
+            try peopleWarnings(planner, in: account, services)
             + repositoryWarnings(
                 planner, allowed: node.providerNames + ProviderSettings.all(in: store).map(\.settings.name))
         var seen: Set<String> = []
@@ -72,17 +73,6 @@ struct GrantQuery: Codable, Sendable {
         let others = try OtherRights(identities, in: store, for: call)
         plan.remarks.notes = OtherRights.shortened(others.policies.map(\.text) + others.resources + plan.remarks.notes)
         plan.serviceRoles = OtherRights.shortened(others.serviceRoles)
-    }
-
-    /// Names the policies that keep a removed grant's access alive, as `conclave access revoke` does. The grants that
-    /// remain are in the file or in the plan already.
-    private func removalWarnings(_ planner: GrantPlanner) throws -> [String] {
-        let editor = planner.editor
-        let removed = (planner.plan.withdrawals + planner.plan.changes).filter { $0.new == nil }.compactMap(\.item)
-        return try removed.filter { !$0.kind.isForPeople }.flatMap { grant in
-            try editor.identities.policiesAllowingReads(of: editor.policy(of: grant), by: editor.holder(of: grant))
-                .filter { !$0.isGrant }.map { "\(grant.label) may still be allowed by \($0.source.policyLabel)" }
-        }
     }
 
     /// Checks the file's grants once, and every other grant whose approval they might bypass.

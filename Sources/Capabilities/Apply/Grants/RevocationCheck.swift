@@ -230,16 +230,18 @@ struct RevocationCheck {
 }
 
 extension DeclaredGrant {
+    var approvalTerms: AccessGrant.ApprovalTerms? {
+        approval.map { approval in
+            AccessGrant.ApprovalTerms(
+                approvers: approval.teams.map { .team($0) } + approval.people.map { .init(kind: .person, name: $0) },
+                maxSeconds: approval.maxSeconds, rotatesAfter: approval.rotateAfter == true,
+                showsNames: approval.showNames == true)
+        }
+    }
+
     var access: GrantedAccess {
         get throws {
             var access = GrantedAccess(right: right, pattern: pattern)
-            let approvalTerms = approval.map { approval in
-                AccessGrant.ApprovalTerms(
-                    approvers: approval.teams.map { .team($0) }
-                        + approval.people.map { .init(kind: .person, name: $0) },
-                    maxSeconds: approval.maxSeconds, rotatesAfter: approval.rotateAfter == true,
-                    showsNames: approval.showNames == true)
-            }
             access.terms = GrantTerms(requiresSecondFactor: requireMfa == true, approval: approvalTerms)
             access.terms.repositoryID = repositoryId
             access.jobs = try repositoryTrust()?.jobs

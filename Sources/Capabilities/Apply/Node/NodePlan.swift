@@ -204,7 +204,11 @@ struct NodePlan {
         // The stored secret is never reused, so the file alone cannot send it anywhere.
         if !new.isPublicClient, secrets.clientSecret == nil { requireSecret(FileSecrets.clientSecretName, of: new) }
         if let old {
-            if !old.settings.isSameClient(as: new.settings) {
+            if old.settings.issuerName != issuer {
+                requireConsent(
+                    "sign-in gets another issuer, which ends all sessions, and the grants for "
+                        + "\(old.settings.issuerName), in any account, then admit nobody")
+            } else if !old.settings.isSameClient(as: new.settings) {
                 requireConsent("sign-in gets another issuer or client, which ends all sessions")
             } else if old.connection != new.connection || old.settings.publicUrl != new.settings.publicUrl {
                 requireConsent("sign-in gets other hosts, another CA or another public URL")
@@ -213,11 +217,7 @@ struct NodePlan {
         if old?.settings != new.settings || old?.connection != new.connection || !isIssuerAllowed {
             effectOnGrants.changesIdentities = true
         }
-        if let old, old.settings.issuerName != issuer {
-            remarks.warnings.append("grants for \(old.settings.issuerName), in any account, admit nobody afterwards")
-        }
-        remarks.warnings +=
-            new.settings.warnings + (old.map { new.settings.wideningWarnings(since: $0.settings) } ?? [])
+        remarks.warnings += new.settings.warnings
         identitySteps.append(
             .signIn(Change(old: new == old ? nil : old.map { Managed(item: $0) }, new: Managed(item: new))))
     }
@@ -227,13 +227,8 @@ struct NodePlan {
         func span(_ schedule: ScheduleSettings) -> UInt64 {
             UInt64(schedule.intervalSeconds) * UInt64(schedule.keptCount)
         }
-        if let old = state.schedule, new.keptCount < old.keptCount || span(new) < span(old) {
-            let text = "the new schedule deletes snapshots that the present one keeps"
-            if reconciler.prunes {
-                remarks.warnings.append(text)
-            } else {
-                remarks.blockers.append("\(text); add --prune")
-            }
+        if !reconciler.prunes, let old = state.schedule, new.keptCount < old.keptCount || span(new) < span(old) {
+            remarks.blockers.append("the new schedule deletes snapshots that the present one keeps; add --prune")
         }
         otherSteps.append(.schedule(Change(old: state.schedule.map { Managed(item: $0) }, new: Managed(item: new))))
     }
@@ -259,9 +254,6 @@ struct NodePlan {
         for change in changes where !change.changesOnlyOwners {
             guard let new = change.new?.item else { continue }
             if secrets.urlsByReceiver[new.name] == nil { requireSecret(new.urlFileName, of: new) }
-            if change.old != nil, new.kind == .webhook {
-                remarks.warnings.append("\(new.label) gets a new signing key")
-            }
         }
         otherSteps += (removals + changes.filter { $0.new != nil }).map(Plan.Step.receiver)
     }

@@ -27,7 +27,10 @@ extension Change {
             return ChangeSummary(action: .add, item: label, details: new.item.terms.map { "\($0.key): \($0.summary)" })
         }
         guard !changesOnlyOwners else {
-            return ChangeSummary(action: new.managedBy.count > old.managedBy.count ? .adopt : .release, item: label)
+            guard new.managedBy.count < old.managedBy.count else { return ChangeSummary(action: .adopt, item: label) }
+            return ChangeSummary(
+                action: .release, item: label, details: new.managedBy.map { "stays while the file '\($0)' declares it" }
+            )
         }
         let details = Field.differences(from: old.item.terms, to: new.item.terms)
         return ChangeSummary(action: .change, item: label, details: details.isEmpty ? ["its secret differs"] : details)

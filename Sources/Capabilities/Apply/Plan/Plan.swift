@@ -42,6 +42,8 @@ struct Plan {
     let otherRights: [String]?
     /// The roles and users of functions and runners, which are listed and accepted.
     let serviceRoles: [String]
+    /// See ``GrantPlan/bypasses``.
+    let bypasses: [String]
     /// What to record after the steps. It changes no setting.
     let updates: [AppliedSettings.Update]
     /// See ``NodePlan/updateBeforeReplacement``.
@@ -59,6 +61,7 @@ struct Plan {
         changeCount = changes.count
         otherRights = grants?.serviceRoles == nil ? nil : grants?.remarks.notes
         serviceRoles = grants?.serviceRoles ?? []
+        bypasses = grants?.bypasses ?? []
         updates = node?.updates ?? []
         updateBeforeReplacement = node?.updateBeforeReplacement
         unappliedSettingCount = node?.remarks.unappliedCount ?? 0
@@ -71,7 +74,7 @@ struct Plan {
     /// Whether the file is applied, and nothing else gives access.
     var matches: Bool { !hasDifferences && otherRights == [] }
 
-    /// The steps as the command prints them. A new grant to a repository names the role that its jobs need.
+    /// The steps as the command prints them, with what follows from each.
     var summaries: [ChangeSummary] {
         steps.map { step in
             var summary = step.summary
@@ -79,6 +82,12 @@ struct Plan {
                 let trust = try? change.item?.repositoryTrust()
             {
                 summary.details.append("role: \(roleARNPrefix)\(trust.roleName)")
+            }
+            if case .grant(let change) = step, change.old?.item.approval != nil, !change.changesOnlyOwners {
+                summary.details.append("its open requests and approved access end")
+            }
+            if case .receiver(let change) = step, change.replacesItem, change.item?.kind == .webhook {
+                summary.details.append("it gets a new signing key")
             }
             return summary
         }
@@ -93,6 +102,7 @@ struct Plan {
             text += line(summary.action.rawValue, summary.item)
             text += summary.details.map { line("", "  " + $0) }.joined()
         }
+        text += bypasses.map { line("bypass", $0) }.joined()
         let others = Set(otherRights ?? [])
         text += remarks.drift.map { line("drift", $0) }.joined()
         text += remarks.notes.map { line(others.contains($0) ? "other" : "note", $0) }.joined()

@@ -4,6 +4,7 @@ internal import Providers
 /// The rules of ownership, which are the same for grants, providers and receivers.
 struct Reconciler {
     let fileName: String
+    /// Whether an item that has left the file is removed, as a grant always is.
     let prunes: Bool
 
     /// Returns the changes of the declared items in the file's order, and then the removals.
@@ -19,7 +20,7 @@ struct Reconciler {
                 remarks.problems.append(
                     .init(
                         message: "\(item.label) has other terms in the cluster, and the file '\(other)' manages it; "
-                            + "use the same terms, or prune it from one of the files"))
+                            + "use the same terms, or remove it from one of the files"))
             } else if others.count >= ManagedBy.countMax {
                 remarks.problems.append(.init(message: "\(item.label) is in \(others.count) other files; leave it out"))
             } else if new != old {
@@ -32,9 +33,6 @@ struct Reconciler {
                 remarks.drift.append("\(old.item.label) is in no file; declare it, or remove it by hand")
             } else if others != old.managedBy, prunes {
                 changes.append(Change(old: old, new: others.isEmpty ? nil : Managed(item: old.item, managedBy: others)))
-                if let other = others.first {
-                    remarks.warnings.append("\(old.item.label) stays in force until the file '\(other)' prunes it too")
-                }
             } else if others != old.managedBy {
                 remarks.drift.append("\(old.item.label) is no longer in the file; add --prune")
             } else {

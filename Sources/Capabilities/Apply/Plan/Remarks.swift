@@ -14,7 +14,7 @@ struct Remarks: Codable, Equatable, Sendable {
     var blockers: [String] = []
     /// Differences between file and cluster that the plan leaves.
     var drift: [String] = []
-    /// How many entries of ``drift`` are declared items that will not be in force as declared.
+    /// How many entries of ``drift`` are items of the file that will not be as it says, which fails the run.
     var unappliedCount = 0
     /// What another file manages or none can declare, and therefore is no difference.
     var notes: [String] = []
