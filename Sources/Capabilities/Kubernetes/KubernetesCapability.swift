@@ -30,6 +30,7 @@ package struct KubernetesCapability: Capability, IssuerUser {
     package static var adminRequests: [any AdminRequest.Type] {
         [
             ShowTrustedPodsRequest.self, TrustPodsRequest.self, TrustPodsByFetchedKeysRequest.self,
+            UpdatePodTrustRequest.self,
             DistrustPodsRequest.self, DrainConnectionsRequest.self,
         ]
     }

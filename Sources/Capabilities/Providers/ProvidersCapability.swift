@@ -28,7 +28,10 @@ package struct ProvidersCapability: SimpleCapability {
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [ProviderCommands.self] }
     package static var adminRequests: [any AdminRequest.Type] {
-        [ListProvidersRequest.self, AllowProviderRequest.self, RefreshProviderRequest.self, RemoveProviderRequest.self]
+        [
+            ListProvidersRequest.self, AllowProviderRequest.self, UpdateProviderRequest.self,
+            RefreshProviderRequest.self, RemoveProviderRequest.self,
+        ]
     }
 
     private let node: NodeContext

@@ -25,6 +25,7 @@ package struct SignInCapability: SimpleCapability {
     package static var adminRequests: [any AdminRequest.Type] {
         [
             DescribeSignIn.adminRequest, ListSignInSessions.adminRequest, EnableSignInRequest.self,
+            UpdateSignInRequest.self,
             CheckSignInRequest.self, DisableSignInRequest.self, EndSessionsByNameRequest.self,
             EndSessionsBySubjectRequest.self,
         ]

@@ -26,6 +26,10 @@ package struct AuditFields: Equatable, Sendable {
         add(.service, service)
         add(.action, operation)
         add(.kind, kind.rawValue)
+        add(details: details)
+    }
+
+    package mutating func add(details: KeyValuePairs<String, String?>) {
         for case (let name, let value?) in details { add(.detail, "\(name)=\(value)") }
     }
 

@@ -34,6 +34,9 @@ struct ScheduleSnapshotsRequest: AdminRequest {
     let keptCount: UInt32
     /// Nil keeps the current choice.
     var isContinuous: Bool?
+    /// Whether the stored value counts in place of the one above, which the command has read for a node of 0.13.0.
+    var keepsInterval: Bool?
+    var keepsCount: Bool?
 
     static let path = ["backups", "_0", "schedule"]
     /// Keeping fewer snapshots deletes the older ones.
@@ -48,13 +51,25 @@ struct ScheduleSnapshotsRequest: AdminRequest {
     }
 
     func answer(on node: NodeContext) async throws {
-        try await node.member.catchUp()
-        let schedule = BackupSchedule(
-            intervalSeconds: intervalSeconds, keptCount: keptCount,
-            isContinuous: try isContinuous ?? node.store.backups.record().schedule?.isContinuous ?? true)
-        try await node.propose(.setSchedule(intervalSeconds > 0 ? schedule : nil), at: WallClock.now)
+        let state = node.member.stateHandle
+        try await state.merging {
+            let stored = try node.store.backups.record().schedule
+            guard let interval = keepsInterval == true ? stored?.intervalSeconds : intervalSeconds else {
+                throw CommandFailure.noSchedule
+            }
+            let schedule = BackupSchedule(
+                intervalSeconds: interval, keptCount: (keepsCount == true ? stored?.keptCount : nil) ?? keptCount,
+                isContinuous: isContinuous ?? stored?.isContinuous ?? true)
+            _ = try await state.proposeAndWait(
+                .backups(.setSchedule(interval > 0 ? schedule : nil)), mergedWith: stored?.encodedTerms,
+                at: WallClock.now)
+        }
         try node.snapshots.vanishedSnapshot.withLock { $0 = nil }
     }
+}
+
+extension CommandFailure {
+    static let noSchedule = Self("there is no schedule yet; give --every too")
 }
 
 /// Test-restores the newest scheduled snapshot.

@@ -9,12 +9,15 @@ internal import State
 
 extension SnapshotCommands {
     struct Schedule: AsyncParsableCommand {
+        enum Term: String, ResettableTerm { case keep, continuous }
+
         static let configuration = CommandConfiguration(
             commandName: "schedule", abstract: "Schedule backups, or show the schedule and its results.",
             discussion: """
                 The leader saves snapshots to its snapshot-directory or snapshot-url, settings of 'conclave serve': name the same place on every \
                 node. Between snapshots it ships every change there within ten seconds. Each snapshot is read back, and once a day the newest is \
-                restored with its changes as a test. Without an option the command shows the results.
+                restored with its changes as a test. Without an option the command shows the results. Options that you leave out keep their \
+                values; --reset returns one to its default.
                 Example:
                   conclave operator snapshot schedule --every 6h --keep 14 --data-dir /var/lib/conclave
                 """)
@@ -25,21 +28,25 @@ extension SnapshotCommands {
         var interval: String?
         @Option(
             name: .customLong("keep"),
-            help: "How many snapshots to keep; older ones are deleted. (default: unchanged, or 14)")
+            help: "How many snapshots to keep; older ones are deleted. (default: 14)")
         var keptCount: UInt32?
         @Flag(
             name: .customLong("continuous"), inversion: .prefixedNo,
-            help: "Ship every change between snapshots. (default: unchanged, or on)")
+            help: "Ship every change between snapshots. (default: on)")
         var isContinuous: Bool?
 
         @Flag(name: .customLong("disable"), help: "Stop saving snapshots and changes. Existing files stay.")
         var isOff = false
+        @OptionGroup var reset: ResetOption<Term>
+
+        private var namesTerm: Bool { interval != nil || keptCount != nil || isContinuous != nil || !reset.isEmpty }
+
+        func validate() throws {
+            try reset.validate(given: [.keep: keptCount != nil, .continuous: isContinuous != nil])
+        }
 
         func run() async throws {
-            guard !isOff || (interval == nil && keptCount == nil && isContinuous == nil) else {
-                throw CommandFailure("--disable cannot be combined with other options")
-            }
-            guard keptCount == nil || interval != nil else { throw CommandFailure("--keep needs --every") }
+            guard !isOff || !namesTerm else { throw CommandFailure("--disable cannot be combined with other options") }
             guard keptCount != 0 else {
                 throw CommandFailure("at least one snapshot must be kept (--keep)")
             }
@@ -47,7 +54,7 @@ extension SnapshotCommands {
                 try node.send(ScheduleSnapshotsRequest(intervalSeconds: 0, keptCount: 0))
                 return node.printSuccess("No snapshot is saved any more.")
             }
-            if interval != nil || isContinuous != nil { try changeSchedule() }
+            if namesTerm { try changeSchedule() }
             let (status, json) = try node.sendKeepingJSON(GetBackupStatusRequest())
             let warnings = interval != nil && status.isCopy == true ? [ScheduleSettings.copyWarning] : []
             try CommandReport(nodeJSON: json, verbatim: ColouredText(status.text), warnings: warnings).print(
@@ -58,17 +65,18 @@ extension SnapshotCommands {
             let seconds = try interval.map {
                 try DurationText.seconds($0, option: "--every", max: ScheduleSettings.intervalSecondsMax)
             }
-            let current =
-                seconds != nil && keptCount != nil
-                ? nil : try node.send(GetBackupStatusRequest())
+            let keepsCount = keptCount == nil && !reset.contains(.keep)
+            let current = seconds == nil || keepsCount ? try node.send(GetBackupStatusRequest()) : nil
             guard let intervalSeconds = seconds.map(UInt32.init) ?? current?.intervalSeconds else {
-                throw CommandFailure("there is no schedule yet; give --every too")
+                throw CommandFailure.noSchedule
             }
             try node.send(
                 ScheduleSnapshotsRequest(
                     intervalSeconds: intervalSeconds,
-                    keptCount: keptCount ?? current?.keptCount ?? ScheduleSettings.keptCountDefault,
-                    isContinuous: isContinuous))
+                    keptCount: reset.value(.keep, given: keptCount, stored: current?.keptCount)
+                        ?? ScheduleSettings.keptCountDefault,
+                    isContinuous: isContinuous ?? (reset.contains(.continuous) ? true : nil),
+                    keepsInterval: seconds == nil, keepsCount: keepsCount))
         }
     }
 

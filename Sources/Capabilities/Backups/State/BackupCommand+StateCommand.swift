@@ -1,4 +1,5 @@
 package import AuditRecords
+internal import ByteCodec
 package import Crypto
 package import LMDB
 internal import Raft
@@ -20,7 +21,12 @@ extension BackupCommand: StateCommand {
     package var requiresConfirmedTime: Bool { false }
 
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
+        guard case .setSchedule = self else { return nil }
+        return transition.fingerprint(ofTerms: try transition.store.backups.record(in: txn).schedule?.encodedTerms)
+    }
+
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         try transition.execute(self, in: &txn)
     }
@@ -37,6 +43,11 @@ extension BackupCommand: StateCommand {
     }
 
     package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
+}
+
+extension BackupSchedule {
+    /// ``encoded`` lacks ``isContinuous``.
+    var encodedTerms: [UInt8] { encoded + [isContinuous ? 1 : 0] }
 }
 
 extension BackupJob {

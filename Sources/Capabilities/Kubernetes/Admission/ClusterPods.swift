@@ -24,11 +24,14 @@ package struct ClusterPods: AsyncParsableCommand {
     }
 
     struct Trust: AsyncParsableCommand {
+        enum Term: String, ResettableTerm { case keys }
+
         static let configuration = CommandConfiguration(
             commandName: "trust", abstract: "Let the pods of a service account join.",
             discussion: """
                 Run this in a pod that is a node. The command reads that pod's token: other pods may join from then on if they have a token of the same issuer, \
-                audience and service account. Without a key set, nodes fetch the issuer's keys: run 'conclave operator provider allow' first.
+                audience and service account. Without a key set, nodes fetch the issuer's keys: run 'conclave operator provider allow' first. \
+                A key set that you gave earlier for the same issuer stays, until you give --reset keys.
 
                 Example:
                   kubectl get --raw /openid/v1/jwks | kubectl exec -i conclave-0 -- conclave cluster pods trust -
@@ -44,6 +47,13 @@ package struct ClusterPods: AsyncParsableCommand {
                 "File with a pod's token. Pods of the same service account may join. (or CONCLAVE_JOIN_IDENTITY_FILE)"
         )
         var identityFile: String?
+        @OptionGroup var reset: ResetOption<Term>
+
+        func validate() throws {
+            guard keys == nil || !reset.terms.hasName(of: .keys) else {
+                throw ValidationError("Give either a key set or --reset keys.")
+            }
+        }
 
         func run() async throws {
             guard
@@ -55,16 +65,21 @@ package struct ClusterPods: AsyncParsableCommand {
             let text = try PrivateFile.readText(file).unwipedString
             let keySet = try keys.map { try JSONWebKeySet.read($0) }
             let token = try PodTrust.parseToken(text, of: file)
-            let subject: String
+            let pods: TrustedPods
             if let keySet {
                 let trust = try PodTrust(matching: token, of: file, verifiedWith: keySet)
                 try node.send(TrustPodsRequest(trust: trust))
-                subject = trust.subject
+                pods = TrustedPods(trust)
             } else {
-                let request = TrustPodsByFetchedKeysRequest(issuer: token.issuer, token: text, file: file)
-                subject = try node.send(request).serviceAccount ?? ""
+                let request = UpdatePodTrustRequest(
+                    issuer: token.issuer, token: text, file: file, keepsKeys: !reset.contains(.keys))
+                pods = try node.sendUpdate(request) {
+                    let stored = try node.send(ShowTrustedPodsRequest())
+                    return request.keepsKeys && stored.keys != nil && stored.issuer == token.issuer
+                        ? nil : TrustPodsByFetchedKeysRequest(issuer: token.issuer, token: text, file: file)
+                }.answer
             }
-            node.printSuccess("Pods of \(subject) can join.")
+            node.printSuccess("Pods of \(pods.serviceAccount ?? "") can join, with tokens signed by \(pods.keysText).")
         }
     }
 
@@ -83,6 +98,10 @@ package struct ClusterPods: AsyncParsableCommand {
 }
 
 extension TrustedPods {
+    fileprivate var keysText: String {
+        keys?.joined(separator: ", ") ?? "the keys that 'conclave operator provider list' shows"
+    }
+
     fileprivate var text: String {
         guard let issuer, let serviceAccount, let audience else { return "No pod may join by its token.\n" }
         return """
@@ -90,7 +109,7 @@ extension TrustedPods {
               service account  \(serviceAccount)
               audience         \(audience)
               issuer           \(issuer)
-              signed by        \(keys?.joined(separator: ", ") ?? "the keys that 'conclave operator provider list' shows")
+              signed by        \(keysText)
 
             """
     }

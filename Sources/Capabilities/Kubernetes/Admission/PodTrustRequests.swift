@@ -1,5 +1,6 @@
 internal import Access
 internal import AuditRecords
+internal import ByteCodec
 internal import CommandLine
 internal import Node
 internal import Operator
@@ -43,15 +44,25 @@ struct TrustPodsByFetchedKeysRequest: AdminRequest {
     }
 
     func answer(on node: NodeContext) async throws -> TrustedPods {
-        let keyFetcher = try node.capability(KubernetesCapability.self).keyFetcher
-        try await node.member.catchUp()
-        let token = try PodTrust.parseToken(token, of: file)
-        let keys: JSONWebKeySet
-        do { keys = try await keyFetcher.keys(for: token) } catch { throw CommandFailure("\(error)") }
-        var trust = try PodTrust(matching: token, of: file, verifiedWith: keys)
-        trust.keySet = ""
-        try await node.setPodTrust(trust)
-        return TrustedPods(trust)
+        try await node.trustPods(like: token, of: file, keepsKeys: false)
+    }
+}
+
+/// Like ``TrustPodsByFetchedKeysRequest``, but keeps a key set that is stored for the same issuer.
+struct UpdatePodTrustRequest: AdminRequest {
+    let issuer: String
+    let token: String
+    let file: String
+    let keepsKeys: Bool
+
+    static let path = ["pods", "_0", "update"]
+    static let impact = AdminImpact.harmless
+    var auditFields: AuditFields? { AuditFields(.write, KubernetesAuditAction.trustPods, ["issuer": issuer]) }
+
+    func answer(on node: NodeContext) async throws -> TrustedPods {
+        let pods = try await node.trustPods(like: token, of: file, keepsKeys: keepsKeys)
+        if pods.keysFetched == true { AuditRecordBuilder.current?.add { $0.add(details: ["keys": "fetched"]) } }
+        return pods
     }
 }
 
@@ -64,12 +75,39 @@ struct DistrustPodsRequest: AdminRequest {
 }
 
 extension NodeContext {
+    fileprivate func trustPods(like text: String, of file: String, keepsKeys: Bool) async throws -> TrustedPods {
+        let keyFetcher = try capability(KubernetesCapability.self).keyFetcher
+        let token = try PodTrust.parseToken(text, of: file)
+        return try await member.stateHandle.merging {
+            let stored = try store.get(PodTrust.key)
+            var trust: PodTrust
+            if keepsKeys, let stored, !stored.usesFetchedKeys, stored.issuer == token.issuer {
+                let keys = try JSONWebKeySet(stored.keySet)
+                do { trust = try PodTrust(matching: token, of: file, verifiedWith: keys) } catch {
+                    throw CommandFailure(
+                        "\(error); give the issuer's current key set, or --reset keys to have it fetched")
+                }
+            } else {
+                let keys: JSONWebKeySet
+                do { keys = try await keyFetcher.keys(for: token) } catch { throw CommandFailure("\(error)") }
+                trust = try PodTrust(matching: token, of: file, verifiedWith: keys)
+                trust.keySet = ""
+            }
+            try await replacePodTrust(stored, with: trust)
+            return TrustedPods(trust)
+        }
+    }
+
     fileprivate func setPodTrust(_ trust: PodTrust?) async throws {
+        try await member.stateHandle.merging { try await replacePodTrust(try store.get(PodTrust.key), with: trust) }
+    }
+
+    private func replacePodTrust(_ stored: PodTrust?, with trust: PodTrust?) async throws {
         guard trust?.isDecodable != false else {
             throw CommandFailure(
                 "issuer, audience and service account of the token may have 2,048 bytes each, and the key set 128 KiB")
         }
-        let outcome = try await member.proposeAndWait(.pods(.trust(trust)))
+        let outcome = try await member.stateHandle.proposeAndWait(.pods(.trust(trust)), mergedWith: stored?.encoded)
         guard outcome == .done else { throw CommandFailure(outcome.failureReason) }
     }
 }

@@ -58,7 +58,12 @@ extension PodsCommand: StateCommand {
 
     var requiresConfirmedTime: Bool { true }
     func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+
+    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
+        guard case .trust = self else { return nil }
+        return transition.fingerprint(ofTerms: try transition.store.get(PodTrust.key, in: txn)?.encoded)
+    }
+
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         try transition.execute(self, in: &txn)
     }

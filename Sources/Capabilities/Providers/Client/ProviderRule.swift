@@ -47,6 +47,9 @@ struct ProviderRule: Codable, Equatable, Sendable {
 
     var discoveryURL: String { "\(issuer.dropLast(issuer.hasSuffix("/") ? 1 : 0))/.well-known/openid-configuration" }
 
+    /// Where the fetch of the keys begins, and so where the token of ``tokenFile`` goes.
+    var keysAddress: NodeAddress? { HTTPSURL(keysURL ?? issuer)?.endpoint.address }
+
     /// All addresses that nodes may connect to, without duplicates.
     var addresses: [NodeAddress] {
         let issuerAddresses = [issuer, keysURL].compactMap { $0.flatMap { HTTPSURL($0) }?.endpoint.address.description }
@@ -64,8 +67,10 @@ struct ProviderRule: Codable, Equatable, Sendable {
                 .notAllowed, "\(issuer) names '\(text.prefix(200))', which is not a URL like https://HOST:PORT/PATH")
         }
         guard addresses.contains(address) else {
+            // The option replaces the whole list.
+            let options = (["\(address)"] + hosts).map { "--allow-host \($0)" }.joined(separator: " ")
             throw ProviderFailure(
-                .notAllowed, "\(issuer) names the host \(address), which is not allowed; add --allow-host \(address)")
+                .notAllowed, "\(issuer) names the host \(address), which is not allowed; add \(options)")
         }
         return url
     }

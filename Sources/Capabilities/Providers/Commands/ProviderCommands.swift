@@ -35,7 +35,8 @@ struct ProviderCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "allow", abstract: "Allow a provider, and fetch its keys now and from now on.",
             discussion: """
-                The options replace the provider's earlier ones. If the keys cannot be fetched with them, nothing changes.
+                Options that you leave out keep their values; --reset returns one to its default. If the keys cannot be \
+                fetched, nothing changes.
 
                 Example:
                   conclave operator provider allow https://gitlab.example.org --ca-file company.pem
@@ -51,21 +52,34 @@ struct ProviderCommands: AsyncParsableCommand {
         @Option(
             help: ArgumentHelp("Where the keys are, in place of the jwks_uri that discovery finds.", valueName: "url"))
         var keysUrl: String?
-        @Option(help: ArgumentHelp("Time between two fetches, from 1m to 24h.", valueName: "duration"))
-        var every = "\(ProviderRule.refreshSecondsDefault / 60)m"
+        @Option(
+            help: ArgumentHelp(
+                "Time between two fetches, from 1m to 24h. (default: \(ProviderRule.refreshSecondsDefault / 60)m)",
+                valueName: "duration"))
+        var every: String?
+        @OptionGroup var reset: ResetOption<UpdateProviderRequest.Term>
+
+        func validate() throws {
+            try reset.validate(given: [
+                .allowHost: options.hasHosts, .caFile: options.hasCA, .tokenFile: tokenFile != nil,
+                .keysURL: keysUrl != nil, .every: every != nil,
+            ])
+        }
 
         func run() async throws {
-            let settings = try options.connectionSettings()
-            let rule = ProviderRule(
-                issuer: issuer, hosts: settings.hosts, authorities: settings.authorities, tokenFile: tokenFile,
-                keysURL: keysUrl,
-                refreshSeconds: try DurationText.seconds(every, option: "--every"))
+            let request = UpdateProviderRequest(
+                issuer: issuer, connection: try options.connectionSettings(), tokenFile: tokenFile, keysURL: keysUrl,
+                refreshSeconds: try every.map { try DurationText.seconds($0, option: "--every") }, resets: reset.terms)
+            let given = try request.rule(keeping: nil)
             // The node validates the interval's lower limit. The rest is validated here, so that the request is small
             // enough to reach the node.
-            if let problem = rule.validationError(allowsShortIntervals: true) {
-                throw CommandFailure(problem)
+            if let problem = given.validationError(allowsShortIntervals: true) { throw CommandFailure(problem) }
+            let (provider, json) = try node.sendUpdate(request) {
+                let allowed = try node.send(ListProvidersRequest()).providers.map(\.issuer)
+                let isNew = !allowed.map(ProviderRule.canonicalName).contains(ProviderRule.canonicalName(of: issuer))
+                return isNew || reset.resetsAll ? AllowProviderRequest(rule: given) : nil
             }
-            try node.sendAndPrint(AllowProviderRequest(rule: rule)) { $0.text }
+            try CommandReport(nodeJSON: json, verbatim: ColouredText(provider.text)).print(as: node.format)
         }
     }
 

@@ -29,6 +29,9 @@ package struct ProviderOptions: ParsableArguments {
 
     package init() {}
 
+    package var hasHosts: Bool { !allowHost.isEmpty }
+    package var hasCA: Bool { caFile != nil }
+
     package func connectionSettings() throws(CommandFailure) -> ProviderConnectionSettings {
         guard let caFile else { return ProviderConnectionSettings(hosts: allowHost) }
         return ProviderConnectionSettings(

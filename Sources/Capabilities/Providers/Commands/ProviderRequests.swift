@@ -33,25 +33,19 @@ struct AllowProviderRequest: AdminRequest {
     static let path = ["issuer", "_0", "allow"]
     /// Replacing a rule ends the trust in the keys that the old one gave.
     static let impact = AdminImpact.intended
-    var auditFields: AuditFields? {
-        AuditFields(
-            .write, ProvidersAuditAction.allowProvider,
-            [
-                "issuer": rule.issuer, "hosts": rule.addresses.map(\.description).joined(separator: " "),
-                "keysUrl": rule.keysURL,
-                "tokenFile": rule.tokenFile, "ownCa": "\(rule.authorities != nil)",
-            ])
-    }
+    var auditFields: AuditFields? { AuditFields(.write, ProvidersAuditAction.allowProvider, rule.auditDetails) }
 
     func answer(on node: NodeContext) async throws -> AllowedIssuer {
-        try await node.changeProviders { providers, services in
-            if let problem = rule.validationError(allowsShortIntervals: services.allowsShortSchedules) {
-                throw CommandFailure(problem)
-            }
-            // Fetch first, so that a faulty rule does not replace a working one.
-            try await providers.allow(rule, published: try await FetchedProviderDocuments(by: rule).published)
-            return try AllowedIssuer(rule.issuer, providers, services)
-        }
+        try await node.allowProvider(rule.issuer) { _ in rule }
+    }
+}
+
+extension ProviderRule {
+    var auditDetails: KeyValuePairs<String, String?> {
+        [
+            "issuer": issuer, "hosts": addresses.map(\.description).joined(separator: " "), "keysUrl": keysURL,
+            "tokenFile": tokenFile, "ownCa": "\(authorities != nil)",
+        ]
     }
 }
 
@@ -91,6 +85,24 @@ struct RemoveProviderRequest: AdminRequest {
 }
 
 extension NodeContext {
+    /// - Parameter makeRule: Returns the new rule, given the stored one.
+    func allowProvider(_ issuer: String, makeRule: (ProviderRule?) throws -> ProviderRule) async throws -> AllowedIssuer
+    {
+        try await changeProviders { providers, services in
+            try await services.stateHandle.merging {
+                let stored = try providers.storedRule(of: issuer)
+                let rule = try makeRule(stored)
+                if let problem = rule.validationError(allowsShortIntervals: services.allowsShortSchedules) {
+                    throw CommandFailure(problem)
+                }
+                // Fetch first, so that a faulty rule does not replace a working one.
+                let published = try await FetchedProviderDocuments(by: rule).published
+                try await providers.allow(rule, published: published, replacing: stored)
+            }
+            return try AllowedIssuer(issuer, providers, services)
+        }
+    }
+
     /// Runs `body` on the latest state, and rethrows a provider's failure as the command's.
     fileprivate func withProviders<Result>(_ body: (IdentityProviders, Services) async throws -> Result) async throws
         -> Result

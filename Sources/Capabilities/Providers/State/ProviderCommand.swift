@@ -87,7 +87,11 @@ extension ProviderCommand: StateCommand {
 
     var requiresConfirmedTime: Bool { true }
     func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+
+    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
+        guard case .allow(let name, _, _) = self else { return nil }
+        return transition.fingerprint(ofTerms: try transition.store.get(ProviderRule.key(name), in: txn)?.encoded)
+    }
 
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         switch self {

@@ -9,8 +9,12 @@ extension SignInCommands {
             commandName: "enable",
             abstract: "Name the OpenID Connect provider through which people sign in to this region.",
             discussion: """
-                The options replace all earlier settings. Another issuer or client ends all sessions, so the node first tests \
-                a new issuer's discovery, and whether the provider accepts a new client. 'conclave sign-in check' tests all settings. \
+                The first time, give --issuer, --client-id, --public-url, and the client's secret or --public-client. Afterwards, \
+                options that you leave out keep their values; --reset returns one to its default. A new issuer keeps no client, \
+                host or CA.
+
+                Another issuer or client ends all sessions, so the node first tests a new issuer's discovery, and whether the \
+                provider accepts a new client. 'conclave sign-in check' tests all settings. \
                 Nobody can sign in until you admit them: see 'conclave access grant --team'.
 
                 Example:
@@ -20,9 +24,9 @@ extension SignInCommands {
 
         @OptionGroup var node: LocalNodeOptions
         @Option(help: ArgumentHelp("The provider's URL, exactly as its tokens have it.", valueName: "url"))
-        var issuer: String
+        var issuer: String?
         @Option(help: ArgumentHelp("The id of the client that you registered at the provider.", valueName: "id"))
-        var clientId: String
+        var clientId: String?
         @Option(help: ArgumentHelp("File with the client's secret, or '-' for standard input.", valueName: "file"))
         var clientSecretFile: String?
         @Flag(help: "The client has no secret.")
@@ -31,13 +35,14 @@ extension SignInCommands {
             help: ArgumentHelp(
                 "The address by which browsers and the AWS CLI reach the nodes. Use a load balancer's, since nobody can sign in while it is down.",
                 valueName: "url"))
-        var publicUrl: String
+        var publicUrl: String?
         @Option(help: "A scope to ask for besides openid. Repeatable. (default: email and profile)")
         var scope: [String] = []
         @Option(
             help: ArgumentHelp(
-                "The claim that lists a person's groups, or its path: realm_access.roles.", valueName: "claim"))
-        var groupsClaim = "groups"
+                "The claim that lists a person's groups, or its path: realm_access.roles. (default: groups)",
+                valueName: "claim"))
+        var groupsClaim: String?
         @Option(
             help: ArgumentHelp(
                 "The claim that names a person. (default: the verified address, or else sub)", valueName: "claim"))
@@ -52,54 +57,59 @@ extension SignInCommands {
             help: ArgumentHelp(
                 "A value of the claim acr that counts as a second factor. Repeatable.", valueName: "value"))
         var mfaAcr: [String] = []
-        @Option(help: ArgumentHelp("How long a new session can be renewed, from 15m to 24h.", valueName: "duration"))
-        var sessionLimit = "12h"
+        @Option(
+            help: ArgumentHelp(
+                "How long a new session can be renewed, from 15m to 24h. (default: 12h)", valueName: "duration"))
+        var sessionLimit: String?
         @Flag(help: "Replace the issuer or client even if the new one fails its test.")
         var force = false
         @OptionGroup var provider: ProviderOptions
+        @OptionGroup var reset: ResetOption<UpdateSignInRequest.Term>
 
         func validate() throws {
-            guard publicClient == (clientSecretFile == nil) else {
+            guard !publicClient || clientSecretFile == nil else {
                 throw ValidationError("Give either --client-secret-file or --public-client.")
             }
+            try reset.validate(given: [
+                .scope: !scope.isEmpty, .groupsClaim: groupsClaim != nil, .nameClaim: nameClaim != nil,
+                .userinfo: userinfo, .mfaAmr: !mfaAmr.isEmpty, .mfaAcr: !mfaAcr.isEmpty,
+                .sessionLimit: sessionLimit != nil, .allowHost: provider.hasHosts, .caFile: provider.hasCA,
+            ])
         }
 
         func run() async throws {
-            let settings = try settings
-            let (answer, json) = try node.sendKeepingJSON(
-                EnableSignInRequest(
-                    settings: settings, clientSecret: try clientSecretFile.map(Self.readClientSecret),
-                    connection: try provider.connectionSettings(), isForced: force))
-            for warning in settings.warnings + (answer.wideningWarnings ?? []) { FileHandles.warn(warning) }
-            if node.format == .json { return FileHandles.print(json) }
+            let request = try makeRequest()
+            let (answer, json) = try node.sendUpdate(request) {
+                let isNew = try DescribeSignIn().send(node.adminClient).settings == nil
+                return isNew
+                    ? try request.request(keeping: nil) : reset.resetsAll ? try? request.request(keeping: nil) : nil
+            }
             let endedSessionsNotice =
                 answer.endedSessions == 0
                 ? "" : " Ended \(answer.endedSessions.counted("session")) of the former provider or client."
-            FileHandles.print(
-                """
+            let text = """
                 Sign-in is enabled, but the settings are not tested yet.\(endedSessionsNotice)
-                Register this redirect URL at the provider: \(answer.redirectUrl)
+                \(answer.terms?.text ?? "")Register this redirect URL at the provider: \(answer.redirectUrl)
                 Then test the settings: conclave sign-in check
                 To admit people: conclave access grant --team GROUP --read 'FOLDER/*'
 
-                """)
-            if let warning = answer.warning { FileHandles.printToStandardError(warning.asOneLine) }
+                """
+            let settings = try answer.terms?.settings ?? request.request(keeping: nil).settings
+            try CommandReport(
+                nodeJSON: json, verbatim: ColouredText(text),
+                warnings: settings.warnings + [answer.warning?.asOneLine].compactMap { $0 }
+            ).print(as: node.format)
         }
 
-        private var settings: SignInSettings {
-            get throws(CommandFailure) {
-                var settings = SignInSettings(
-                    issuer: issuer, clientId: clientId,
-                    publicUrl: SignInSettings.origin(of: publicUrl))
-                if !scope.isEmpty { settings.scopes = ["openid"] + scope.filter { $0 != "openid" } }
-                settings.groupsClaim = groupsClaim
-                settings.nameClaim = nameClaim
-                settings.asksUserinfo = userinfo
-                settings.mfaAmr = mfaAmr
-                settings.mfaAcr = mfaAcr
-                settings.sessionSeconds = Int(try DurationText.seconds(sessionLimit, option: "--session-limit"))
-                return settings
-            }
+        private func makeRequest() throws -> UpdateSignInRequest {
+            UpdateSignInRequest(
+                issuer: issuer, clientId: clientId, clientSecret: try clientSecretFile.map(Self.readClientSecret),
+                isPublicClient: publicClient, publicUrl: publicUrl.map(SignInSettings.origin),
+                scopes: scope.ifGiven.map { ["openid"] + $0.filter { $0 != "openid" } }, groupsClaim: groupsClaim,
+                nameClaim: nameClaim, asksUserinfo: userinfo ? true : nil, mfaAmr: mfaAmr.ifGiven,
+                mfaAcr: mfaAcr.ifGiven,
+                sessionSeconds: try sessionLimit.map { Int(try DurationText.seconds($0, option: "--session-limit")) },
+                connection: try provider.connectionSettings(), resets: reset.terms, isForced: force)
         }
 
         private static func readClientSecret(in file: String) throws(CommandFailure) -> String {
@@ -111,5 +121,22 @@ extension SignInCommands {
             }
             return text
         }
+    }
+}
+
+extension EnableSignInRequest.Terms {
+    /// A line for each option of the command.
+    fileprivate var text: String {
+        func list(_ values: [String]) -> String { values.ifGiven?.joined(separator: ", ") ?? "none" }
+        let lines: KeyValuePairs = [
+            "issuer": settings.issuer,
+            "client-id": settings.clientId + (hasClientSecret ? ", with a secret" : ", a public client"),
+            "scope": list(settings.scopes), "groups-claim": settings.groupsClaim,
+            "name-claim": settings.nameClaim ?? "the verified address, or else sub",
+            "userinfo": settings.asksUserinfo ? "yes" : "no", "mfa-amr": list(settings.mfaAmr),
+            "mfa-acr": list(settings.mfaAcr), "session-limit": DurationText.text(Int64(settings.sessionSeconds)),
+            "allow-host": list(hosts), "ca-file": hasCa ? "its own CA" : "the system's CAs",
+        ]
+        return lines.map { "  \($0)\(String(repeating: " ", count: 15 - $0.count))\($1.asOneLine)\n" }.joined()
     }
 }

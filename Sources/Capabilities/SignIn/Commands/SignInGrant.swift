@@ -12,10 +12,13 @@ internal import NIOCore
 /// needed).
 extension SignInCommands {
     struct Grant: AsyncParsableCommand {
+        enum Term: String, ResettableTerm { case requireMfa = "require-mfa" }
+
         static let configuration = CommandConfiguration(
             commandName: "grant", abstract: "Let a group, a person or a domain sign in to a role.",
             discussion: """
-                It adds them to the role's trust policy. A role that does not exist is created, without rights.
+                It adds them to the role's trust policy. A role that does not exist is created, without rights. A grant \
+                that requires a second factor goes on doing so, until you give --reset require-mfa.
 
                 Example:
                   conclave sign-in grant --group payments --role payments
@@ -26,7 +29,10 @@ extension SignInCommands {
         var requireMfa = false
         @Flag(help: "Print the trust policy, and change nothing.")
         var dryRun = false
+        @OptionGroup var reset: ResetOption<Term>
         @OptionGroup var options: ClientOptions
+
+        func validate() throws { try reset.validate(given: [.requireMfa: requireMfa]) }
 
         func run() async throws {
             let client = try options.client()
@@ -37,7 +43,10 @@ extension SignInCommands {
                 )
             }
             let role = try await target.fetchRole(by: client)
-            let grant = try await target.makeGrant(settings, requiresSecondFactor: requireMfa, by: client)
+            var grant = try await target.makeGrant(settings, requiresSecondFactor: requireMfa, by: client)
+            if !reset.contains(.requireMfa), grant.grants(in: role?.policy).contains(where: \.requiresSecondFactor) {
+                grant.requiresSecondFactor = true
+            }
             let updatedPolicy = try grant.adding(to: role?.policy)
             let policy = updatedPolicy ?? role?.text ?? ""
             if dryRun { return FileHandles.print(policy + "\n") }
@@ -53,7 +62,8 @@ extension SignInCommands {
             try CommandReport(
                 GrantResult(role: arn, changed: updatedPolicy != nil, created: role == nil),
                 text:
-                    "\(target.granteeDescription) can \(updatedPolicy == nil ? "already " : "")sign in to the role \(target.name).\n"
+                    "\(target.granteeDescription) can \(updatedPolicy == nil ? "already " : "")sign in to the role \(target.name)"
+                    + (grant.requiresSecondFactor ? ", with a second factor.\n" : ".\n")
                     + (role == nil ? nextStepHint : "")
             ).print(as: options.format)
             if let warning = target.warning(settings) {

@@ -18,7 +18,7 @@ struct TrustGrant: Equatable {
     let grantee: SignInGrantee
     /// The identity provider's ARN.
     let providerARN: String
-    let requiresSecondFactor: Bool
+    var requiresSecondFactor: Bool
 
     private var conditionKey: String {
         let issuer = Issuer(provider: providerARN)?.nameAsWritten ?? providerARN
@@ -56,18 +56,17 @@ struct TrustGrant: Equatable {
         return Self.object((sid.map { [("Sid", $0)] } ?? []) + members)
     }
 
+    /// Returns the policy's grants for the same grantee, from any issuer.
+    func grants(in policy: JSONValue?) -> [TrustGrant] {
+        Self.statements(of: policy).compactMap(parseStatement).filter { $0.values.contains(conditionValue) }.map(
+            \.grant)
+    }
+
     /// - Parameter policy: Nil for a new role.
     /// - Returns: The policy with this grant replacing any other for the same grantee, from any issuer; nil if no
     ///   change is needed.
     func adding(to policy: JSONValue?) throws(CommandFailure) -> String? {
-        let existingGrants = Self.statements(of: policy).compactMap(parseStatement).filter {
-            $0.values.contains(conditionValue)
-        }.map(\.grant)
-        if existingGrants == [self] { return nil }
-        guard requiresSecondFactor || !existingGrants.contains(where: \.requiresSecondFactor) else {
-            throw CommandFailure(
-                "this grant requires a second factor; to drop that, run 'conclave sign-in revoke' first")
-        }
+        if grants(in: policy) == [self] { return nil }
         // The older policy version has no variables, so upgrading it could change the meaning of the other statements.
         guard policy == nil || policy?["Version"]?.text == "2012-10-17" || !conditionValue.contains("${") else {
             throw CommandFailure(

@@ -120,7 +120,10 @@ extension SignInCommand: StateCommand {
         }
     }
 
-    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
+        guard case .configure = self else { return nil }
+        return transition.fingerprint(ofTerms: try transition.store.get(StoredSignInSettings.key, in: txn)?.encoded)
+    }
 
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         switch self {

@@ -37,6 +37,25 @@ extension AdminSender {
         }
     }
 
+    /// Sends a request that keeps the stored terms which it does not name. A node of 0.13.0 can only replace them all.
+    ///
+    /// - Parameter replacement: Returns the request for such a node; nil if that could drop a term.
+    package func sendUpdate<Update: AdminRequest, Replacement: AdminRequest>(
+        _ update: Update, replacement: () throws -> Replacement?
+    ) throws -> (answer: Update.Answer, json: SecretBytes)
+    where Update.Answer: Codable, Replacement.Answer == Update.Answer {
+        do { return try sendKeepingJSON(update) } catch let failure as CommandFailure
+            where failure.description == AdminHandler.Response.unknownRequest.error
+        {
+            guard let replacement = try replacement() else {
+                throw CommandFailure(
+                    "nothing was changed, because the running node is older, and cannot keep the settings that you leave "
+                        + "out; upgrade it, or give every option that you need and add --reset all")
+            }
+            return try sendKeepingJSON(replacement)
+        }
+    }
+
     /// - Returns: The status with its nodes sorted by ID, and the node's original JSON.
     package func status() throws -> (status: ClusterStatus, json: SecretBytes) {
         var (status, json) = try sendKeepingJSON(ClusterStatusRequest())

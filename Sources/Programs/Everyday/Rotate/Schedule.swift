@@ -18,10 +18,18 @@ enum Schedule {
         return isInDays ? .days(hours / 24) : .expression("rate(\(hours) hours)")
     }
 
-    func write(to json: inout JSONWriter) {
-        switch self {
-        case .days(let days): json.member("AutomaticallyAfterDays", days)
-        case .expression(let expression): json.member("ScheduleExpression", expression)
+    /// `RotationRules`, which RotateSecret replaces as a whole.
+    struct Rules {
+        let schedule: Schedule
+        /// The length of the secret's rotation window, which `--every` keeps.
+        let window: String?
+
+        func write(to json: inout JSONWriter) {
+            switch schedule {
+            case .days(let days): json.member("AutomaticallyAfterDays", days)
+            case .expression(let expression): json.member("ScheduleExpression", expression)
+            }
+            json.member("Duration", ifPresent: window)
         }
     }
 }

@@ -20,7 +20,8 @@ struct SecretRotate: AsyncParsableCommand {
             JSON login with an 'engine' needs no consent, unless you give an option of the set-up.
 
             With one user, logins fail until the application has read the new password; --admin avoids that. If a \
-            rotation is unfinished, this command retries and finishes that one.
+            rotation is unfinished, this command retries and finishes that one. The schedule, its window, the function \
+            and the set-up stay as they are, unless you give their options.
 
             A personal login holds JSON like {"username": "alice"}. Its first rotation needs both --function and --every.
 
@@ -87,7 +88,10 @@ struct SecretRotate: AsyncParsableCommand {
         }
         let waiter = try await RotationWaiter(secret: client.id, client: client.client)
         Interruption.startDeferring()
-        let token = try await start(with: function?.arn, schedule, &client, functionClient: setup.functionClient)
+        let rules = schedule.map {
+            Schedule.Rules(schedule: $0, window: metadata.json["RotationRules"]?["Duration"]?.text)
+        }
+        let token = try await start(with: function?.arn, rules, &client, functionClient: setup.functionClient)
         do {
             let notes = try await waitForRotation(
                 to: token, by: function?.arn ?? metadata.json["RotationLambdaARN"]?.text, waiter, client,
@@ -142,7 +146,9 @@ struct SecretRotate: AsyncParsableCommand {
     }
 
     /// The token makes it safe to repeat the request.
-    private func sendRotateSecret(_ secret: SingleSecretClient, token: String, function: String?, schedule: Schedule?)
+    private func sendRotateSecret(
+        _ secret: SingleSecretClient, token: String, function: String?, schedule: Schedule.Rules?
+    )
         async throws -> SecretsAnswer
     {
         try await secret.client.call("RotateSecret", isIdempotent: true) { json in
@@ -155,7 +161,8 @@ struct SecretRotate: AsyncParsableCommand {
 
     /// Returns the rotation's token.
     private func start(
-        with function: String?, _ schedule: Schedule?, _ secret: inout SingleSecretClient, functionClient: APIClient
+        with function: String?, _ schedule: Schedule.Rules?, _ secret: inout SingleSecretClient,
+        functionClient: APIClient
     ) async throws -> String {
         let (client, id) = (secret.client, secret.id)
         let newVersion = UUID().uuidString.lowercased()
@@ -165,6 +172,14 @@ struct SecretRotate: AsyncParsableCommand {
             let pendingVersion = SecretMetadata(try await secret.call("DescribeSecret")).pendingVersion
             answer = try await sendRotateSecret(
                 secret, token: pendingVersion ?? newVersion, function: function, schedule: schedule)
+        }
+        if let window = schedule?.window, answer.code == "InvalidParameterException",
+            answer.refusal.contains("rotation window")
+        {
+            throw CommandFailure(
+                "nothing was changed, because the secret's rotation window of \(window.asOneLine) is too long for this "
+                    + "schedule; set both in the console, or with 'conclave with aws secretsmanager rotate-secret --rotation-rules'"
+            )
         }
         // Like AWS, RotateSecret reports a missing function as one that it may not invoke.
         if let function, answer.code == SingleSecretClient.accessDeniedCode,
