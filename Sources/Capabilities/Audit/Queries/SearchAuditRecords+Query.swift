@@ -99,13 +99,24 @@ extension SearchAuditRecords {
 extension AuditQuery {
     /// Limits the length of a pattern, because it is matched against every record.
     static let patternByteCountMax = 256
-    /// A search for a read finds its batches too, since clients choose between the two by themselves.
-    private static let batchActions = ["GetSecretValue": "BatchGetSecretValue", "GetParameter": "GetParameters"]
+    private static let secretRead = "GetSecretValue"
+    private static let parameterRead = "GetParameter"
 
-    /// Requires an operation by its exact name, or the batch form of that operation.
+    /// Requires an operation by its exact name. A read stands for every call that is authorized as that read, since
+    /// clients choose among them by themselves.
     mutating func require(operation name: String) {
-        guard let batch = Self.batchActions[name] else { return require(name, in: .action) }
-        require(name, batch, in: .action)
+        switch name {
+        case Self.secretRead:
+            require(anyOf: [false, true]) { query, isThroughParameterStore in
+                guard isThroughParameterStore else {
+                    return query.require(name, "BatchGetSecretValue", "PlanRotation", in: .action)
+                }
+                query.require(operation: Self.parameterRead)
+                query.require(anyOf: [(.secret, TextPattern("*"))])
+            }
+        case Self.parameterRead: require(name, "GetParameters", in: .action)
+        default: require(name, in: .action)
+        }
     }
 
     /// - Parameter text: A secret's name, `ssm:` and a parameter's name, an ARN, or a pattern of one of these.
@@ -156,17 +167,17 @@ extension AuditQuery {
     }
 
     fileprivate mutating func require(_ action: ActionName, knownActions actions: [String]) throws(CommandFailure) {
-        if let service = action.service {
+        let names = actions + [Self.secretRead, Self.parameterRead]
+        let knownAction = names.first { $0.lowercased() == action.name.lowercased() }
+        // Calls of other services read secrets too.
+        if let service = action.service, service != "secretsmanager" || knownAction != Self.secretRead {
             if TextPattern.hasWildcard(service) {
                 try require([(.service, service)])
             } else {
                 require(service, in: .service)
             }
         }
-        let names = actions + Array(Self.batchActions.keys)
-        guard let knownAction = names.first(where: { $0.lowercased() == action.name.lowercased() }) else {
-            return try require([(.action, action.name)])
-        }
+        guard let knownAction else { return try require([(.action, action.name)]) }
         require(operation: knownAction)
     }
 

@@ -145,10 +145,11 @@ struct EnvironmentKey: Codable, Sendable {
 extension LambdaFunction {
     /// The function as the caller may see it: with its variables, or with the reason why they cannot be decrypted.
     func withEnvironmentVisible(to call: Call) -> LambdaFunction {
-        guard let key = content.environmentKey else { return self }
         var function = self
-        do throws(APIError) { function.decryptedEnvironment = .success(try key.decryptVariables(of: arn, call)) } catch
-        {
+        do throws(APIError) {
+            let variables = try content.environmentKey?.decryptVariables(of: arn, call) ?? content.environment
+            function.decryptedEnvironment = .success(loginVariables(variables, visibleTo: call))
+        } catch {
             function.decryptedEnvironment = .failure(error)
         }
         return function

@@ -1,5 +1,6 @@
 internal import API
 internal import AWSClient
+internal import Policies
 internal import RotationClient
 internal import State
 
@@ -14,6 +15,17 @@ extension LambdaFunction {
 
     private func hasLoginShape(in variables: [String: String]) -> Bool {
         BuiltInFunction(handler: content.handler)?.takesLoginShape == true && variables[LoginShape.formVariable] != nil
+    }
+
+    /// Leaves out what a set-up has copied from secrets' values, unless the caller may set the function's variables.
+    /// Such a caller writes back what it has read, and already commands the role that reads those secrets.
+    func loginVariables(_ variables: [String: String], visibleTo call: Call) -> [String: String] {
+        guard hasLoginShape(in: variables), let shape = try? LoginShape(variables: variables) else { return variables }
+        let check = try? call.services.authorizer.check(.function(arn), call)
+        let maySet = ["lambda:UpdateFunctionConfiguration", "lambda:CreateFunction"].contains {
+            (try? check?.isAllowed(Action($0))) == true
+        }
+        return maySet ? variables : variables.filter { !shape.variablesFromValues.contains($0.key) }
     }
 
     /// Refuses a shape that is malformed.

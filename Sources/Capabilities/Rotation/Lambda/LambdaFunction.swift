@@ -39,8 +39,7 @@ package struct LambdaFunction: Sendable {
     var revision = VersionID.random()
     var code: CodeID?
     var content: Content
-    /// The decrypted variables of a function that has an ``EnvironmentKey``. Set only to build a response; never
-    /// stored.
+    /// The variables as a response shows them, decrypted if the function has an ``EnvironmentKey``. Never stored.
     var decryptedEnvironment: Result<[String: String], APIError>?
 
     /// Creates a new function with default settings.

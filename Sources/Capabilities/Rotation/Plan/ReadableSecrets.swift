@@ -43,6 +43,16 @@ struct ReadableSecrets {
         }
     }
 
+    /// Returns the first of the secrets that is kept from the caller. A deleted one does not count.
+    mutating func firstUnreadable(of names: [String]) async throws -> String? {
+        for name in names {
+            do { _ = try await require(name) } catch let error as APIError where error.code.jsonForm.status < 500 {
+                guard [.resourceNotFound, .invalidRequest].contains(error.code) else { return name }
+            }
+        }
+        return nil
+    }
+
     mutating func values(of names: [String]) async throws -> NamedValues {
         for name in names where values[name] == nil {
             if values.count < Self.valuesMax, byteCount < Self.byteCountMax {

@@ -16,6 +16,9 @@ struct RotationPlanner {
 
     private var name: String { result.arn.name.rawValue }
     private var present: PresentFunction? { situation.function }
+    private var detection: ShapeDetection {
+        ShapeDetection(name: name, value: value, input: input, earlier: present?.shape)
+    }
 
     init(
         _ arn: SecretARN, value: SecretBytes, _ input: PlanRotation.Input, situation: RotationSituation,
@@ -36,6 +39,15 @@ struct RotationPlanner {
 
     private mutating func decide() async throws -> RotationPlan.Status {
         if let present, !present.isUsable || present.shape == nil, !input.hasOptions { return .unchanged }
+        // The present shape repeats the values of its siblings, and a plan would show them.
+        if let siblings = present?.shape?.siblings, detection.mayBeBarePassword,
+            let sibling = try await secrets.firstUnreadable(of: siblings)
+        {
+            guard input.hasOptions else { return .unchanged }
+            throw LoginRefusal(
+                .form,
+                "You may not read \(sibling), which is part of the login. Ask for that right to change the set-up.")
+        }
         guard var shape = try await findShape() else { return .noLogin }
         shape.tls = input.tls ?? shape.tls
         shape.administrator = present?.shape?.administrator
@@ -83,7 +95,6 @@ struct RotationPlanner {
 
     /// Keeps the present shape while it fits, so that a confirmed login never depends on how names are guessed.
     private mutating func findShape() async throws -> LoginShape? {
-        let detection = ShapeDetection(name: name, value: value, input: input, earlier: present?.shape)
         var siblings = NamedValues([])
         if detection.mayBeBarePassword {
             let names = try await secrets.namesInFolder(of: name).filter {

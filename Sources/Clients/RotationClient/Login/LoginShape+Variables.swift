@@ -25,6 +25,11 @@ extension LoginShape {
         administrator = variables[BuiltInFunction.administratorVariable]
     }
 
+    /// The names of the variables that a set-up may have filled from a secret's value.
+    package var variablesFromValues: [String] {
+        ["LOGIN_WRITTEN_SERVER"] + (siblings.isEmpty ? [] : ["LOGIN_USER", "LOGIN_DATABASE", "LOGIN_SERVER"])
+    }
+
     /// Empty for a plain JSON login.
     package var variables: [String: String] {
         guard self != LoginShape(form: .json) else { return [:] }

@@ -2,6 +2,7 @@ package import API
 internal import AuditRecords
 internal import CommandLine
 internal import Crypto
+internal import Encodings
 internal import JSON
 internal import NIOCore
 internal import Requests
@@ -44,13 +45,14 @@ private enum AdminQueryOperation<Query: AdminQuery>: Operation {
             }
         }
 
+        /// Cuts tokens, since a query may split or respell its input before an error quotes it.
         func json(cursor: String? = nil) -> String {
             JSONWriter.text { json in
                 for member in members + (cursor.map { [JSONMember(name: tokenName, value: .string($0))] } ?? []) {
                     json.name(member.name)
                     member.value.write(to: &json)
                 }
-            }
+            }.redactingTokens
         }
     }
 

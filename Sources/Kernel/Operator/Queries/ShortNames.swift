@@ -13,10 +13,14 @@ package enum PrincipalName: Equatable, Sendable {
     /// A name that may belong to a user, a role or a session.
     case any(String)
 
-    package init(_ text: String) {
+    package init(_ typedText: String) {
+        let text = typedText.redactingTokens
         let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
         let last = parts[parts.count - 1]
         switch (parts[0].lowercased(), parts.count) {
+        // An application token stands for its key.
+        case _ where text.hasPrefix(TokenText.appMarker) && text.hasSuffix("..."):
+            self = .any(String(text.split(separator: ".").last ?? ""))
         case _ where text.hasPrefix("arn:"): self = .arn(text)
         // The subject of a web identity.
         case _ where text.contains(":"): self = .any(text)

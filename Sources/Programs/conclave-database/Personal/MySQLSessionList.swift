@@ -54,7 +54,10 @@ struct MySQLSessionList {
         if !isOn { remedies.append("Start the server with performance_schema=ON") }
         if try !connection.mayRead(Self.threadsTable) {
             let statement = "GRANT SELECT ON \(Self.threadsTable) TO \(try connection.currentAccount())"
-            remedies.append("As a superuser, run: \(statement); Then rotate again")
+            remedies.append(
+                Failure.showsExactly(statement)
+                    ? "As a superuser, run: \(statement); Then rotate again"
+                    : "Grant the administrator SELECT on \(Self.threadsTable), and rotate again")
         } else if isOn, let id = UInt64(try connection.run("SELECT CONNECTION_ID()").joined()), try logins()[id] == nil
         {
             remedies.append("Start the server with a higher performance_schema_max_thread_instances")

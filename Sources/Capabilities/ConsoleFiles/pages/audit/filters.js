@@ -4,6 +4,7 @@
 import { optionsToggle } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { checkbox, checkField, field, input, select, submitButton, suggestions } from "../ui/forms.js";
+import { redactTokens } from "../ui/layout.js";
 import { parseTime, PERIODS, zoneOffset } from "./period.js";
 import { timeText } from "./search.js";
 
@@ -12,6 +13,8 @@ const ACTIONS = ["*GetSecretValue", "*GetParameter*", "CreateSecret", "PutSecret
 
 const toLocal = (time) => (Number.isNaN(time) ? "" : timeText(time - zoneOffset(time)).slice(0, -1));
 const fromLocal = ({ value }) => (value ? timeText(Date.parse(value)) : "");
+const textOf = ({ value }) => redactTokens(value.trim());
+const keyOfToken = (text) => text.match(/conclave-app-v\d+\.(\w{16,})/)?.[1] ?? text;
 
 /**
  * Creates the form, which calls `search` with the query on submit. `show(query)` fills in the form. `terms` holds the
@@ -47,7 +50,7 @@ export function filterForm(hasSecret, search) {
   element.onsubmit = (event) => {
     event.preventDefault();
     const time = period.value === "custom" ? { since: fromLocal(from) || "all", until: fromLocal(to) } : { since: period.value, until: "" };
-    const texts = { person: person.value.trim(), secret: secret.value.trim(), action: action.value.trim() };
+    const texts = { person: keyOfToken(textOf(person)), secret: textOf(secret), action: textOf(action) };
     search({ ...texts, outcome: outcome.value, ...time, request: request.checked ? request.value : "", lookups: lookups.checked ? "shown" : "" });
   };
 

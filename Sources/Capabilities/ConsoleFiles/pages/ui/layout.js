@@ -20,16 +20,26 @@ function keyOfSearch(text) {
   return searches.get(text);
 }
 
+/** The start of each kind of token, and its secret. The node has the same rule in TokenText.swift. */
+const TOKENS = [
+  /(conclave-app-v\d+\.\w{16,})\.[\w+/%-]+(\.[\w+/%-]+)*/gi,
+  /(conclave-(?:join|region|setup)-v\d+)\.[\w-]{16}[\w+/%-]*(\.[\w+/%-]+)*/gi,
+  /(conclave-share-v\d+)(-[a-z\d]{4}){4}[\w-]*/gi,
+];
+
+/** Cuts an application token after its key ID, and Conclave's other tokens after their version. */
+export const redactTokens = (text) => TOKENS.reduce((rest, token) => rest.replace(token, "$1..."), String(text));
+
 function queryOf({ q, ...others }) {
-  const values = { ...others, search: q && keyOfSearch(q) };
-  const text = String(new URLSearchParams(Object.entries(values).filter(([, value]) => value || value === 0))).replaceAll("%2F", "/");
+  const values = Object.entries({ ...others, search: q && keyOfSearch(q) }).filter(([, value]) => value || value === 0);
+  const text = String(new URLSearchParams(values.map(([name, value]) => [name, redactTokens(value)]))).replaceAll("%2F", "/");
   return text && `?${text}`;
 }
 
-/** Builds a URL hash from path segments. If the last argument is an object, it becomes the query string. */
+/** Builds a URL hash from path segments. If the last argument is an object, it becomes the query string. Tokens are cut. */
 export function address(...parts) {
   const query = parts.at(-1)?.constructor === Object ? parts.pop() : {};
-  return `#/${parts.map(encodeURIComponent).join("/")}${queryOf(query)}`;
+  return `#/${parts.map((part) => encodeURIComponent(redactTokens(part))).join("/")}${queryOf(query)}`;
 }
 
 /** Returns the current URL's query parameters. `q` is the search text. */
