@@ -28,7 +28,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
             ListSnapshots.adminRequest, GetBackupStatusRequest.self, ScheduleSnapshotsRequest.self,
             DrillSnapshotRequest.self, ListRootSealsRequest.self, ProposeRestoreRequest.self, LocateBackupRequest.self,
             ListSnapshotFilesRequest.self, ReadSnapshotFileRequest.self, ListChangeFilesRequest.self,
-            ReadChangeFileRequest.self,
+            ReadChangeFileRequest.self, CompareRestoreAccessRequest.self,
         ]
     }
 

@@ -10,7 +10,7 @@ package struct ExplainCapability: SimpleCapability {
     package static var services: [Service] {
         [
             .adminQueries(ExplainAccess.self).servingFailover(), .adminQueries(ListSecretAccess.self),
-            .conclavePermissionCheck, .requestableNames,
+            .conclavePermissionCheck, .requestableNames, .accessComparison,
         ]
     }
     package static var auditActions: [any DocumentedAuditAction] { [] }
@@ -30,7 +30,10 @@ package struct ExplainCapability: SimpleCapability {
     }
 
     package func makeComponents() -> [any Component] {
-        [ResourceFindings<Self>(codes: ExplainFindingCode.allCases) { [denyFindings] _ in try denyFindings.all() }]
+        [
+            ResourceFindings<Self>(codes: ExplainFindingCode.allCases) { [denyFindings] _ in try denyFindings.all() },
+            RestoreComparer(),
+        ]
     }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }
     package func addMetrics(to page: inout MetricsPage) {}

@@ -141,8 +141,11 @@ struct QueriedAction {
     var needsNoPermission: Bool { operation is GetSessionToken.Type || operation is GetConsoleSession.Type }
     /// Whether only an explicit Deny refuses the action, because its results are authorized secret by secret.
     var isAllowedUnlessDenied: Bool {
-        ["conclave:ListMissingRights", "conclave:SearchParameters", "conclave:SearchSecrets", "conclave:WatchSecrets"]
-            .contains(action.name) || concernsAccessRequests
+        [
+            "conclave:CompareSecretAccess", "conclave:ListMissingRights", "conclave:SearchParameters",
+            "conclave:SearchSecrets", "conclave:WatchSecrets",
+        ]
+        .contains(action.name) || concernsAccessRequests
     }
 
     /// Whether grants and teams decide about the action.

@@ -24,7 +24,7 @@ extension SnapshotCommands {
                 discussion: """
                     The secret keeps its versions, labels and description, and under its own name its old ARN. It gets the original's present, or last, \
                     policy and tags. Its rotation keeps its settings, and is paused. If the command is interrupted, run it again. \
-                    A secret or parameter that exists is never changed: give --as to have both. The backup must be of \
+                    A secret or parameter that exists is never changed: give --as to have both. A name under which a Deny, an approval or a key's policy would stop applying is refused. The backup must be of \
                     this cluster; one from before a rotation of the keys takes a seal of its time. Run this as the user who runs the node, or with sudo.
 
                     Example:
@@ -45,6 +45,8 @@ extension SnapshotCommands {
         var at: String?
         @Option(name: .customLong("as"), help: "Restore it under this name.")
         var newName: String?
+        @Flag(help: "With --as, go on even if somebody who is kept from the original could read the new name.")
+        var dropProtection = false
         @Option(help: KeyChoice.help)
         var kmsKey: KeyChoice?
         @OptionGroup var seal: SealOptions
@@ -55,6 +57,7 @@ extension SnapshotCommands {
             guard file != nil || at != nil else {
                 throw ValidationError("give a time with --at, or a snapshot with --from")
             }
+            if dropProtection, newName == nil { throw ValidationError("--drop-protection needs --as") }
             if file == nil, let flag = s3.settingValues.keys.min() {
                 throw ValidationError(
                     "--\(flag) needs --from; without that, the node reads its backup by its own settings")
@@ -160,11 +163,25 @@ extension SnapshotCommands {
                 if existing != nil, partial == nil { throw StoreFailure.secretAlreadyExists(target) }
                 var saved = saved
                 let protection = try await present.apply(to: &saved.secret, resuming: partial)
+                let policy = saved.secret.policy
+                let isRenamed = target != saved.secret.record.name
+                if isRenamed { saved.secret.policy = CopiedPolicy(policy, of: saved.secret.arn)?.whole ?? policy }
                 let restoration = SecretRestoration(
                     saved, name: target, suffix: partial?.record.suffix, from: store.keyring,
                     to: try present.cluster.writer())
                 restoration.replacementKey = protection.key
                 if let partial, !restoration.canResume(partial) { throw StoreFailure.secretAlreadyExists(target) }
+                if isRenamed, !dropProtection {
+                    let secret = saved.secret
+                    let materials =
+                        secret.record.versions.map { secret.material(of: $0.id) }
+                        + (protection.key.map { [$0.material] } ?? [])
+                    var item = RenamedItem(
+                        arn: secret.arn.description, newARN: restoration.arn.description, tags: secret.protection.tags,
+                        keys: materials.map { $0?.keyID }, in: store.scope)
+                    (item.type, item.policy, item.newPolicy) = (secret.record.type, policy, secret.policy)
+                    try present.cluster.requireSameProtection(of: item, restoredAs: target.rawValue)
+                }
                 let count = try write(restoration, at: point, resuming: partial, to: present.cluster)
                 let lostCount = saved.secret.record.versions.count - count
                 var notes = lostCount == 0 ? [] : ["left out \(lostCount) more, whose KMS key is deleted"]
@@ -206,6 +223,13 @@ extension SnapshotCommands {
                 let protection = try await present.applyTags(to: &saved)
                 let plan = try ParameterRestoration(saved, keysIn: store, at: WallClock.now, keyChoice: kmsKey)
                     .planCreation(as: id, keyOf: protection.last.map { ($0, present.store) })
+                if id != saved.id, !dropProtection {
+                    let item = RenamedItem(
+                        arn: saved.id.arn(in: store.scope), newARN: id.arn(in: store.scope), tags: saved.tags,
+                        keys: saved.keyIDs + (kmsKey == .present ? protection.last?.keyIDs.suffix(1) ?? [] : []),
+                        in: store.scope)
+                    try present.cluster.requireSameProtection(of: item, restoredAs: id.name.displayName)
+                }
                 let writer = try present.cluster.writer()
                 // Under another name it is a new parameter, which an undo must not take for a deleted one.
                 let droppedCount = try writer.submit(plan, in: id.account, permit: id == saved.id ? .restoration : nil)

@@ -10,8 +10,11 @@ struct AccessReasons {
     var statements: [SecretAccess.Statement] = []
     /// Conditions that must all hold.
     var requiredConditions: [String] = []
+    /// The conditions that a Deny or the resource's own policy sets, without their places, so that they can be compared.
+    var restrictions: Set<[String]> = []
 
     mutating func add(_ other: AccessReasons) {
+        restrictions.formUnion(other.restrictions)
         let existingStatements = Set(statements)
         let existingConditions = Set(requiredConditions)
         statements += other.statements.filter { !existingStatements.contains($0) }
@@ -29,6 +32,8 @@ extension AccessReasons {
         statements = grants.map {
             SecretAccess.Statement(place: locator.location(of: $0), policyArn: $0.policyARN, sid: $0.sid)
         }
+        let resourceAllows = evaluation.requiredAllows.filter { $0.allSatisfy { $0.statement.kind == .resource } }
+        restrictions = Set(evaluation.denials.map(\.conditions) + resourceAllows.map { $0.flatMap(\.conditions) })
         var remainingByteCount = Self.conditionBytesMax
         var isTruncated = false
         for (alternatives, separator) in evaluation.requiredAllows.map({ ($0, " and ") })

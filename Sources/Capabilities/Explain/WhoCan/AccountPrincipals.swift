@@ -109,12 +109,15 @@ struct AccountPrincipals {
     }
 
     /// Evaluates a team or a person as a session in a role. Returns nil if grants do not count there.
-    func grantee(_ name: AnalyzedPrincipal.Name, inRole roleName: String) throws -> AnalyzedPrincipal? {
+    func grantee(_ name: AnalyzedPrincipal.Name, inRole roleName: String, sessionName: String? = nil) throws
+        -> AnalyzedPrincipal?
+    {
         let identities = account.identities
         guard !identities.isDisabled, let role = identities.roleAndTrustPolicy(ofRole: roleName)?.role.identity,
             identities.grantsCount(inRole: role.id)
         else { return nil }
-        let caller = try QueriedCaller(role.arn, services)
+        let arn = sessionName.map { "arn:\(partition):sts::\(accountID):assumed-role/\(roleName)/\($0)" } ?? role.arn
+        let caller = try QueriedCaller(arn, services)
             .withGrants(identities.analyzedGrants(name.grantIDs.compactMap(identities.grant(id:)), inRole: role.id))
         return CallerPermissions(caller.principal, in: account, grants: caller.grants).map {
             AnalyzedPrincipal(

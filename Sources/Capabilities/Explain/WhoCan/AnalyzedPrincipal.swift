@@ -45,6 +45,8 @@ struct AnalyzedPrincipal: RequestOrigin {
     var allowsSessionTags = false
     /// Set if people can sign in. Any session may then be a person's, and have their claims.
     var signInSettings: SignInSettings?
+    /// Whether to evaluate the policies of the principal and of the resource without their Deny statements.
+    var ignoresDenies = false
 
     var sourceAddress: String? { nil }
     var userAgent: String? { nil }
@@ -74,11 +76,13 @@ struct AnalyzedPrincipal: RequestOrigin {
 
     /// - Parameter resourcePolicy: The resource policy's display name in explanations.
     func reasons(_ evaluation: ConditionalAccess, resourcePolicy: String) -> AccessReasons {
-        AccessReasons(
-            evaluation,
-            StatementLocator(
-                callerName: localCaller?.displayName ?? name.text, sources: localCaller?.policySources ?? [],
-                resourcePolicyLabel: resourcePolicy))
+        AccessReasons(evaluation, locator(resourcePolicy: resourcePolicy))
+    }
+
+    func locator(resourcePolicy: String) -> StatementLocator {
+        StatementLocator(
+            callerName: localCaller?.displayName ?? name.text, sources: localCaller?.policySources ?? [],
+            resourcePolicyLabel: resourcePolicy)
     }
 
     /// The condition on all access from another account: that account must allow it too.

@@ -1,4 +1,5 @@
 internal import API
+internal import CommandLine
 internal import Identities
 internal import KMS
 internal import ParameterStore
@@ -19,7 +20,10 @@ struct ParameterAccessAnalyzer: AccessAnalyzer {
     let onlyAccount: AccountID?
     let actions: [QueriedAction]
     let grantName: String
+    private let id: ParameterID
     private let versionKeys: [ParameterVersionKey]
+    /// Set for a parameter that is only planned.
+    private let plannedTags: [Tag]?
     private var detailsByAction: [String: ResourceAccessDetails] = [:]
     /// The calls of GetParametersByPath that return the parameter, starting with its own folder.
     private var listings: [(path: String, name: ResourceName, isRecursive: Bool)] = []
@@ -42,21 +46,42 @@ struct ParameterAccessAnalyzer: AccessAnalyzer {
         of id: ParameterID, for actions: [QueriedAction], _ services: Services, within onlyAccount: AccountID?,
         principals: AccountPrincipals? = nil
     ) throws {
-        let service = Service.parameterStore
+        let versionKeys = try services.state.store.parameters.versionKeys(of: id)
+        guard !versionKeys.isEmpty, let account = try services.identities.account(id.account) else { return nil }
+        try self.init(
+            id, versionKeys, tags: nil, for: actions, principals ?? AccountPrincipals(of: account, services),
+            within: onlyAccount)
+    }
+
+    /// Analyzes the reading of one value, under `key`, of a parameter that need not exist.
+    init(planned id: ParameterID, tags: [Tag], key: KeyID?, _ principals: AccountPrincipals) throws {
+        try self.init(
+            id, [ParameterVersionKey(planned: key, of: id, in: principals.services.scope)], tags: tags,
+            for: Self.allActions().filter(\.returnsValues), principals, within: nil)
+    }
+
+    private init(
+        _ id: ParameterID, _ versionKeys: [ParameterVersionKey], tags: [Tag]?, for actions: [QueriedAction],
+        _ principals: AccountPrincipals, within onlyAccount: AccountID?
+    ) throws {
+        let (services, account) = (principals.services, principals.account)
         let explainers = services.state.components(of: (any ResourceExplainer).self)
-        versionKeys = try services.state.store.parameters.versionKeys(of: id)
-        guard !versionKeys.isEmpty, let account = try services.identities.account(id.account),
-            let explainer = explainers.first(where: { $0.service == service.name })
-        else { return nil }
+        guard let explainer = explainers.first(where: { $0.service == Service.parameterStore.name }) else {
+            throw CommandFailure("this node has no Parameter Store")
+        }
+        self.id = id
+        self.versionKeys = versionKeys
+        plannedTags = tags
         let path = id.name.path
         arn = id.arn(in: services.scope)
         grantName = "ssm:" + path
-        accountPrincipals = try principals ?? AccountPrincipals(of: account, services)
+        accountPrincipals = principals
         self.onlyAccount = onlyAccount
         for action in actions {
             // For a listing, the explainer would describe a folder instead of the parameter.
             let described = action.returnsValues ? Action("ssm:GetParameter") : action.action
             detailsByAction[action.action.name] = try explainer.resource(named: arn, for: described, of: account)
+            if let tags { detailsByAction[action.action.name]?.conditions = tags.condition(ofParameter:) }
         }
         self.actions = actions
         for folder in path.indices.reversed().filter({ path[$0] == "/" }).map({ String(path[...$0]) }) {
@@ -96,11 +121,7 @@ struct ParameterAccessAnalyzer: AccessAnalyzer {
     func reasons(for action: QueriedAction, of principal: AnalyzedPrincipal) throws -> AccessReasons? {
         guard let details = detailsByAction[action.action.name] else { return nil }
         let isListing = action.action == Self.getByPath
-        let policyReasons =
-            isListing
-            ? listingReasons(details, of: principal)
-            : reasons(evaluate(action.action, on: details, by: principal), of: principal)
-        guard var allReasons = policyReasons,
+        guard var allReasons = policyReasons(for: action.action, on: details, of: principal),
             let keyReasons = try action.returnsValues
                 ? decryptionReasons(details, onlyCurrent: isListing, of: principal)
                 : encryptionReasons(details, of: principal)
@@ -112,10 +133,24 @@ struct ParameterAccessAnalyzer: AccessAnalyzer {
 
     // MARK: Policies
 
-    /// Returns the evaluations that must all allow the action: for this region, and for a standby replica's primary.
+    private func policyReasons(for action: Action, on details: ResourceAccessDetails, of principal: AnalyzedPrincipal)
+        -> AccessReasons?
+    {
+        action == Self.getByPath
+            ? listingReasons(details, of: principal)
+            : reasons(evaluate(action, on: details, by: principal), of: principal)
+    }
+
     private func evaluate(
         _ action: Action, on details: ResourceAccessDetails, isRecursive: Bool? = nil, by principal: AnalyzedPrincipal
     ) -> [ConditionalAccess] {
+        requests(for: action, on: details, isRecursive: isRecursive, by: principal).map { $0.evaluate() }
+    }
+
+    /// Returns the requests that must all be allowed: for this region, and for a standby replica's primary.
+    private func requests(
+        for action: Action, on details: ResourceAccessDetails, isRecursive: Bool? = nil, by principal: AnalyzedPrincipal
+    ) -> [AnalyzedRequest] {
         let attributes = RequestAttributes(call: principal, permissions: principal.permissions, resource: nil) { key in
             if key == .known(.resourceAccount) { return .text(details.name.account) }
             return key == Self.recursiveKey ? isRecursive.map { .flag($0) } : details.conditions(key)
@@ -131,9 +166,8 @@ struct ParameterAccessAnalyzer: AccessAnalyzer {
         let regions: [String?] = details.primaryRegion.map { [nil, $0] } ?? [nil]
         return regions.map { region in
             let name = region.map(details.name.inRegion) ?? details.name
-            return principal.permissions.policies.conditionalAccess(
-                of: AccessRequest(caller: principal.permissions.caller, action: action, resource: name),
-                resourcePolicy: nil, isUnknown: { principal.isUndetermined($0) || isSetByCaller($0) },
+            return AnalyzedRequest(
+                action, on: name, policy: nil, by: principal, isSetByCaller: isSetByCaller,
                 context: attributes.inRegion(region).value)
         }
     }
@@ -212,5 +246,31 @@ struct ParameterAccessAnalyzer: AccessAnalyzer {
         var reasons = reasons(evaluate(Action("ssm:PutParameter"), on: unprotected, by: principal), of: principal)
         reasons?.requiredConditions.append("the call changes the parameter's KMS key or type")
         return reasons
+    }
+}
+
+extension ParameterAccessAnalyzer: ValueAccessAnalyzer {
+    private var reads: [(action: Action, details: ResourceAccessDetails)] {
+        actions.filter(\.returnsValues).compactMap { read in detailsByAction[read.action.name].map { (read.action, $0) }
+        }
+    }
+
+    var hasCustomerKey: Bool { hasResourcePolicies }
+
+    func allowsReading(by principal: AnalyzedPrincipal) -> Bool {
+        reads.contains { policyReasons(for: $0.action, on: $0.details, of: principal) != nil }
+    }
+
+    func readDenials(of principal: AnalyzedPrincipal) -> [AnalyzedRequest.Denial] {
+        reads.flatMap { requests(for: $0.action, on: $0.details, by: principal) }.flatMap { $0.denials() }
+    }
+
+    func decryptionReasons(of principal: AnalyzedPrincipal) throws -> AccessReasons? {
+        try reads.first.flatMap { try decryptionReasons($0.details, onlyCurrent: true, of: principal) }
+    }
+
+    func sibling() throws -> ParameterAccessAnalyzer {
+        let sibling = ParameterID(account: id.account, name: id.name.path.siblingName, in: services.scope)
+        return try ParameterAccessAnalyzer(planned: sibling ?? id, tags: plannedTags ?? [], key: nil, accountPrincipals)
     }
 }

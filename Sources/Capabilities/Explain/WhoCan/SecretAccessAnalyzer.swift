@@ -15,11 +15,19 @@ struct SecretAccessAnalyzer: AccessAnalyzer {
         let name: KeyName?
         let key: LoadedKey?
         let version: VersionID
+
+        init(_ name: KeyName?, _ version: VersionID, _ services: Services) throws {
+            self.name = name
+            key = try name.flatMap { try services.keys.key($0) }
+            self.version = version
+        }
     }
 
     let secretAttributes: ParsedSecretAttributes
     let accountPrincipals: AccountPrincipals
-    private let record: SecretRecord
+    private let storedAttributes: SecretAccessAttributes
+    /// Nil for a secret that is only planned.
+    private let record: SecretRecord?
     let onlyAccount: AccountID?
     let actions: [QueriedAction]
     /// The keys of the existing versions, starting with that of the current version.
@@ -28,7 +36,7 @@ struct SecretAccessAnalyzer: AccessAnalyzer {
     private let writeKey: VersionKey
 
     var arn: String { secretAttributes.arn }
-    var grantName: String { record.name.rawValue }
+    var grantName: String { storedAttributes.arn.name.rawValue }
     var hasResourcePolicies: Bool {
         secretAttributes.policy != nil || (readKeys + [writeKey]).contains { $0.key != nil }
     }
@@ -61,26 +69,39 @@ struct SecretAccessAnalyzer: AccessAnalyzer {
         self.record = record
         self.onlyAccount = onlyAccount
         self.actions = actions
-        func versionKey(_ name: KeyName?, _ version: VersionID) throws -> VersionKey {
-            VersionKey(name: name, key: try name.flatMap { try services.keys.key($0) }, version: version)
-        }
-        writeKey = try versionKey(
-            record.hasOwnKey ? try KeyName(record.kmsKeyID ?? "", for: record.account, in: store.scope) : nil, .random()
-        )
+        self.storedAttributes = storedAttributes
+        writeKey = try VersionKey(record.writeKey(in: store.scope), .random(), services)
         let currentVersion = record.version(labelled: .current)
         for version in (currentVersion.map { [$0] } ?? []) + record.versions {
             let name = try store.secrets.keyID(of: version).map(KeyName.key)
-            if !readKeys.contains(where: { $0.name == name }) { readKeys.append(try versionKey(name, version.id)) }
+            if !readKeys.contains(where: { $0.name == name }) {
+                readKeys.append(try VersionKey(name, version.id, services))
+            }
         }
         if readKeys.isEmpty { readKeys = [writeKey] }
     }
 
+    /// Analyzes one value, under `key`, of a secret that need not exist.
+    init(
+        _ attributes: SecretAccessAttributes, record: SecretRecord? = nil, key: KeyName?,
+        _ principals: AccountPrincipals
+    ) throws {
+        storedAttributes = attributes
+        secretAttributes = principals.services.identities.attributes(of: attributes)
+        accountPrincipals = principals
+        self.record = record
+        onlyAccount = nil
+        actions = []
+        writeKey = try VersionKey(key, .random(), principals.services)
+        readKeys = [writeKey]
+    }
+
     func notes() throws -> [String] {
         var notes =
-            record.deletion == nil
+            record?.deletion == nil
             ? [] : ["The secret is scheduled for deletion: nobody can read it before somebody restores it."]
         if accountPrincipals.account.identities.isDisabled {
-            notes.append("The account \(record.account) is disabled, so nobody of it can call.")
+            notes.append("The account \(storedAttributes.arn.account) is disabled, so nobody of it can call.")
         }
         for versionKey in readKeys + [writeKey] {
             guard let name = versionKey.name, versionKey.key.map(mayRevealKey) ?? true else { continue }
@@ -90,7 +111,7 @@ struct SecretAccessAnalyzer: AccessAnalyzer {
                 notes.append(note)
             }
         }
-        if record.areValuesWithheld { notes.append(KeyAccessEvaluator.withheldReason) }
+        if record?.areValuesWithheld == true { notes.append(KeyAccessEvaluator.withheldReason) }
         return notes
     }
 
@@ -121,7 +142,7 @@ struct SecretAccessAnalyzer: AccessAnalyzer {
             return nil
         }
         guard action.needsValue else { return allReasons }
-        if action.readsValue, record.areValuesWithheld { return nil }
+        if action.readsValue, record?.areValuesWithheld == true { return nil }
         for (index, versionKey) in (action.readsValue ? readKeys : [writeKey]).enumerated() {
             guard
                 let keyReasons = try reasons(
@@ -138,18 +159,21 @@ struct SecretAccessAnalyzer: AccessAnalyzer {
         return nil
     }
 
-    /// Returns the evaluations that must all allow the action: for this region, and for a standby replica's primary.
     private func conditionalAccess(of action: Action, by principal: AnalyzedPrincipal) -> [ConditionalAccess] {
+        requests(for: action, by: principal).map { $0.evaluate() }
+    }
+
+    /// Returns the requests that must all be allowed: for this region, and for a standby replica's primary.
+    private func requests(for action: Action, by principal: AnalyzedPrincipal) -> [AnalyzedRequest] {
         let requestAttributes = RequestAttributes(
             call: principal, permissions: principal.permissions, resource: secretAttributes
         ) { _ in nil }
         let regions: [String?] = secretAttributes.standbyPrimaryRegion.map { [nil, $0] } ?? [nil]
         return regions.map { region in
             let name = region.map(secretAttributes.name.inRegion) ?? secretAttributes.name
-            return principal.permissions.policies.conditionalAccess(
-                of: AccessRequest(caller: principal.permissions.caller, action: action, resource: name),
-                resourcePolicy: secretAttributes.policy,
-                isUnknown: { principal.isUndetermined($0) || $0.isSetByCaller(inCallOf: action) },
+            return AnalyzedRequest(
+                action, on: name, policy: secretAttributes.policy, by: principal,
+                isSetByCaller: { $0.isSetByCaller(inCallOf: action) },
                 context: requestAttributes.inRegion(region).value)
         }
     }
@@ -158,20 +182,51 @@ struct SecretAccessAnalyzer: AccessAnalyzer {
         -> AccessReasons?
     {
         guard let name = versionKey.name else {
-            return principal.permissions.basis.account == record.account || record.sharesDefaultKey
+            return principal.permissions.basis.account == storedAttributes.arn.account
+                || record?.sharesDefaultKey == true
                 ? AccessReasons() : nil
         }
         guard let key = versionKey.key else { return nil }
         let primaryKeys = try accountPrincipals.services.primaryKeys(
-            matching: key, in: secretAttributes.standbyPrimaryRegion, named: record.kmsKeyID)
+            matching: key, in: secretAttributes.standbyPrimaryRegion, named: record?.kmsKeyID)
         let use = KeyUse(
-            secret: accountPrincipals.services.state.store.secrets.arn(of: record), version: versionKey.version,
+            secret: storedAttributes.arn, version: versionKey.version,
             alias: name.aliasName, primaryKeys: primaryKeys)
         return try reasons(for: keyActions, on: key, use, of: principal)
     }
 }
 
+extension SecretAccessAnalyzer: ValueAccessAnalyzer {
+    private static let read = Action("secretsmanager:\(GetSecretValue.name)")
+
+    var hasCustomerKey: Bool { readKeys[0].name != nil }
+
+    func allowsReading(by principal: AnalyzedPrincipal) -> Bool {
+        conditionalAccess(of: Self.read, by: principal).allSatisfy(\.isPossible)
+    }
+
+    func readDenials(of principal: AnalyzedPrincipal) -> [AnalyzedRequest.Denial] {
+        requests(for: Self.read, by: principal).flatMap { $0.denials() }
+    }
+
+    func decryptionReasons(of principal: AnalyzedPrincipal) throws -> AccessReasons? {
+        try reasons(for: [.decrypt], on: readKeys[0], of: principal)
+    }
+
+    func sibling() throws -> SecretAccessAnalyzer {
+        var attributes = storedAttributes
+        attributes.arn.name = SecretName(grantName.siblingName) ?? attributes.arn.name
+        attributes.policy = nil
+        return try SecretAccessAnalyzer(attributes, key: nil, accountPrincipals)
+    }
+}
+
 extension SecretRecord {
+    /// Returns the key that would encrypt a new version; nil for the default key.
+    func writeKey(in scope: ARNScope) throws -> KeyName? {
+        hasOwnKey ? try KeyName(kmsKeyID ?? "", for: account, in: scope) : nil
+    }
+
     /// Whether other accounts may use values under the default key. This holds if the secret has a legacy key ID,
     /// stored before the cluster had KMS keys.
     var sharesDefaultKey: Bool { !hasOwnKey && !DefaultKey.isIdentified(by: kmsKeyID) }

@@ -3,7 +3,7 @@ internal import Access
 internal import AuditRecords
 internal import Crypto
 internal import LMDB
-internal import Policies
+package import Policies
 internal import State
 internal import Synchronization
 
@@ -119,7 +119,7 @@ extension ConditionKey {
 }
 
 extension [Tag] {
-    func condition(ofParameter key: ConditionKey) -> ContextValue? {
+    package func condition(ofParameter key: ConditionKey) -> ContextValue? {
         key.parameterTag.flatMap { name in
             ContextValue(tagValues: filter { $0.key.rawValue.lowercased() == name }.map(\.value))
         }

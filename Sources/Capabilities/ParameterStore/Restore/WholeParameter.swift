@@ -1,5 +1,6 @@
 package import ByteCodec
 internal import Encodings
+package import KMS
 package import LMDB
 package import State
 
@@ -18,6 +19,9 @@ package struct WholeParameter: Sendable {
         get { record.tags }
         set { record.tags = newValue }
     }
+
+    /// The KMS key of each version, oldest first; nil if reading it needs none.
+    package var keyIDs: [KeyID?] { versions.map { $0.value.generation?.key } }
 
     /// False for another parameter that has got the name. A restored one has a new number, but the same versions.
     package func isLaterState(of earlier: WholeParameter) -> Bool {

@@ -1,6 +1,6 @@
 package import KMS
 internal import LMDB
-internal import State
+package import State
 
 /// The protection of one version of a parameter, for `conclave access who-can`.
 package struct ParameterVersionKey: Sendable {
@@ -12,6 +12,15 @@ package struct ParameterVersionKey: Sendable {
     package let context: EncryptionContext
     /// Whether a standby replica refuses to decrypt the version.
     package let isWithheld: Bool
+}
+
+extension ParameterVersionKey {
+    /// Describes the first version of a parameter that does not exist yet.
+    package init(planned key: KeyID?, of id: ParameterID, in scope: ARNScope) {
+        self.init(
+            version: 1, key: key, keyName: nil, context: EncryptionContext(parameter: id.arn(in: scope)),
+            isWithheld: false)
+    }
 }
 
 extension ParameterQueries {
