@@ -39,6 +39,7 @@ NO_PERMISSION_NEEDED = {
     "GetSessionToken",
     "GetConsoleSession",
     "ListMissingRights",
+    "CompareSecretAccess",
     "SearchSecrets",
 }
 READ_ONLY_PREFIXES = (
@@ -54,7 +55,7 @@ READ_ONLY_PREFIXES = (
     "ReEncrypt",
     "Generate",
 )
-READ_ONLY_PREFIXES += ("Check", "Search", "Sign", "Verify", "Explain", "Watch", "Plan")
+READ_ONLY_PREFIXES += ("Check", "Compare", "Search", "Sign", "Verify", "Explain", "Watch", "Plan")
 
 
 @pytest.fixture(scope="module")

@@ -377,7 +377,7 @@ OTHERS = {
     "secretsmanager": """
         DescribeSecret GetRandomPassword GetResourcePolicy ListResourcePolicies ListSecretVersionIds ListSecrets ValidateResourcePolicy""",
     "conclave": """
-        CheckStandby DescribeBackups DescribeRotationSchedule ListRunners ListSeals PlanRotation
+        CheckStandby CompareSecretAccess DescribeBackups DescribeRotationSchedule ListRunners ListSeals PlanRotation
         ApplyAccessGrant DescribePerson EditPolicyGrant ListExposedValues PlanAccessGrants
         DeleteAccessGrant ListAccessGrants PutAccessGrant ListRequestableAccess ListRequestableNames DescribeOwnAccess
         ApproveAccessRequest CreateAccessRequest DenyAccessRequest EndAccessRequest ListAccessRequests

@@ -48,6 +48,7 @@ CONCLAVE_INPUTS = {
     "ListMissingRights": lambda stock: {
         "Questions": [{"Action": "secretsmanager:GetSecretValue", "Resource": stock.secret}] * 100
     },
+    "CompareSecretAccess": lambda stock: {"Copies": [{"SourceId": stock.secret, "TargetId": "a" * 512}] * 100},
     "SearchSecrets": lambda stock: {
         "Text": text(512),
         "Prefix": text(512),

@@ -22,7 +22,8 @@ struct FailoverOperationsTests {
     @Test func `only the listed operations accept failover calls`() {
         let namesByService = [
             "conclave": """
-            AbandonRotation ApplyAccessGrant ApproveAccessRequest CreateAccessRequest DeleteAccessGrant
+            AbandonRotation ApplyAccessGrant ApproveAccessRequest CompareSecretAccess
+            CreateAccessRequest DeleteAccessGrant
             DenyAccessRequest DescribeOwnAccess DescribeRotation DescribeRotationSchedule DescribeSignIn EditPolicyGrant
             EndAccessRequest EndConsoleSession EndSignInSessions ExplainAccess GetStatus
             ListAccessGrants ListAccessRequests ListMissingRights ListRequestableAccess ListRequestableNames

@@ -17,7 +17,10 @@ struct ItemGateTests {
             DescribeOwnAccess EditPolicyGrant EndAccessRequest EndConsoleSession GetConsoleSession GetFederationToken
             GetSessionToken ListAccessRequests ListMissingRights ListRequestableAccess RenewConsoleSession
             """
-        let listed = [readers, scansAndWatches, withoutItems].flatMap { $0.split(whereSeparator: \.isWhitespace) }
+        let comparisons = "CompareSecretAccess"
+        let listed = [comparisons, readers, scansAndWatches, withoutItems].flatMap {
+            $0.split(whereSeparator: \.isWhitespace)
+        }
         let found = Conclave.services.flatMap { service in
             service.operations.filter { $0.isSelfAuthorizing }.map { $0.name }.filter(
                 service.failoverOperations.contains)

@@ -16,7 +16,8 @@ struct ShippedServicesTests {
         let deciding = operations { $0.isSelfAuthorizing && !($0 is any ReadOperation.Type) }
         #expect(
             deciding == [
-                "conclave:ApproveAccessRequest", "conclave:CreateAccessRequest", "conclave:DenyAccessRequest",
+                "conclave:ApproveAccessRequest", "conclave:CompareSecretAccess", "conclave:CreateAccessRequest",
+                "conclave:DenyAccessRequest",
                 "conclave:DescribeOwnAccess", "conclave:EditPolicyGrant",
                 "conclave:EndAccessRequest", "conclave:EndConsoleSession",
                 "conclave:ListAccessRequests",
