@@ -7,6 +7,7 @@ internal import Encodings
 internal import Identities
 internal import JSON
 internal import NIOCore
+internal import Operator
 
 /// `makeGrant` and `revoke` are clients of the public API, and only edit a role's trust policy (`makeGrant` creates the role if
 /// needed).
@@ -42,34 +43,49 @@ extension SignInCommands {
                     "nobody could meet --require-mfa; first run 'conclave sign-in enable' again, with --mfa-amr or --mfa-acr"
                 )
             }
-            let role = try await target.fetchRole(by: client)
-            var grant = try await target.makeGrant(settings, requiresSecondFactor: requireMfa, by: client)
-            if !reset.contains(.requireMfa), grant.grants(in: role?.policy).contains(where: \.requiresSecondFactor) {
-                grant.requiresSecondFactor = true
-            }
-            let updatedPolicy = try grant.adding(to: role?.policy)
-            let policy = updatedPolicy ?? role?.text ?? ""
+            let requested = try await target.makeGrant(settings, requiresSecondFactor: requireMfa, by: client)
+            let (result, grant, policy) = try await client.editingPolicy { try await add(requested, by: client) }
             if dryRun { return FileHandles.print(policy + "\n") }
-            var arn = role?.arn
-            if role == nil {
-                arn = try await client.iam("CreateRole", ["RoleName": target.name, "AssumeRolePolicyDocument": policy])
-                    .text("Arn")
-            } else if updatedPolicy != nil {
-                try await client.iam("UpdateAssumeRolePolicy", ["RoleName": target.name, "PolicyDocument": policy])
-            }
             let nextStepHint =
                 "The role is new, and has no rights yet: conclave access grant --role \(target.name) --read 'FOLDER/*'\n"
             try CommandReport(
-                GrantResult(role: arn, changed: updatedPolicy != nil, created: role == nil),
+                result,
                 text:
-                    "\(target.granteeDescription) can \(updatedPolicy == nil ? "already " : "")sign in to the role \(target.name)"
+                    "\(target.granteeDescription) can \(result.changed ? "" : "already ")sign in to the role \(target.name)"
                     + (grant.requiresSecondFactor ? ", with a second factor.\n" : ".\n")
-                    + (role == nil ? nextStepHint : "")
+                    + (result.created ? nextStepHint : "")
             ).print(as: options.format)
             if let warning = target.warning(settings) {
                 FileHandles.printToStandardError("Warning: \(warning.asOneLine)")
             }
-            if role != nil { await client.warnOfBypassedApprovals(inRole: target.name) }
+            if !result.created { await client.warnOfBypassedApprovals(inRole: target.name) }
+        }
+
+        /// - Returns: Also the grant with the terms that it keeps, and the resulting trust policy.
+        private func add(_ requested: TrustGrant, by client: APIClient) async throws -> (
+            GrantResult, TrustGrant, String
+        ) {
+            let role = try await target.fetchRole(by: client)
+            var grant = requested
+            if !reset.contains(.requireMfa), grant.grants(in: role?.policy).contains(where: \.requiresSecondFactor) {
+                grant.requiresSecondFactor = true
+            }
+            let updatedPolicy = try grant.adding(to: role?.policy)
+            var arn = role?.arn
+            if !dryRun, let updatedPolicy {
+                if let role {
+                    try await client.replaceTrustPolicy(role.text, with: updatedPolicy, ofRole: target.name)
+                } else {
+                    arn = try await client.iam(
+                        "CreateRole", ["RoleName": target.name, "AssumeRolePolicyDocument": updatedPolicy],
+                        ignoring: "EntityAlreadyExists"
+                    ).text("Arn")
+                    // Somebody else has created the role meanwhile.
+                    if arn == nil { return try await add(requested, by: client) }
+                }
+            }
+            let result = GrantResult(role: arn, changed: updatedPolicy != nil, created: role == nil)
+            return (result, grant, updatedPolicy ?? role?.text ?? "")
         }
     }
 
@@ -91,16 +107,24 @@ extension SignInCommands {
             let grant = try await target.makeGrant(
                 try await GrantOptions.fetchSettings(by: client), requiresSecondFactor: false, by: client)
             let advice = "'conclave with aws iam get-role --role-name \(target.name.asOneLine)' shows the trust policy"
-            guard let role = try await target.fetchRole(by: client) else {
-                throw CommandFailure(
-                    "there is no role '\(target.name.asOneLine)'; 'conclave with aws iam list-roles' lists the roles")
+            var hasSeenGrant = false
+            let (arn, policy) = try await client.editingPolicy {
+                guard let role = try await target.fetchRole(by: client) else {
+                    throw CommandFailure(
+                        "there is no role '\(target.name.asOneLine)'; 'conclave with aws iam list-roles' lists the roles"
+                    )
+                }
+                guard let policy = grant.removing(from: role.policy) else {
+                    // Somebody else has removed it, or an earlier attempt whose answer was lost.
+                    if hasSeenGrant { return (role.arn, role.text) }
+                    throw CommandFailure("the role has no such grant, so nothing was changed; \(advice)")
+                }
+                hasSeenGrant = true
+                try await client.replaceTrustPolicy(role.text, with: policy, ofRole: target.name)
+                return (role.arn, policy)
             }
-            guard let policy = grant.removing(from: role.policy) else {
-                throw CommandFailure("the role has no such grant, so nothing was changed; \(advice)")
-            }
-            try await client.iam("UpdateAssumeRolePolicy", ["RoleName": target.name, "PolicyDocument": policy])
             try CommandReport(
-                GrantResult(role: role.arn, changed: true, created: false),
+                GrantResult(role: arn, changed: true, created: false),
                 text: "Removed the grant. Credentials that were issued by it expire within 15 minutes.\n"
             ).print(as: options.format)
             if grant.isMentioned(in: policy) {
