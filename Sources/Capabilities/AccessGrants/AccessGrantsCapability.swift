@@ -16,7 +16,7 @@ package struct AccessGrantsCapability: SimpleCapability {
 
     package init(on node: NodeContext) {}
 
-    package func makeComponents() -> [any Component] { [] }
+    package func makeComponents() -> [any Component] { [SignInApprovalCheck()] }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }
     package func addMetrics(to page: inout MetricsPage) {}
     package func findings() async throws -> [Finding] { [] }

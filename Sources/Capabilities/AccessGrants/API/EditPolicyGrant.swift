@@ -12,7 +12,8 @@ extension Service {
     static let policyGrants = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [EditPolicyGrant.self],
         writeMode: .serialized, answersWritesEarly: true,
-        recordedParameters: RecordedParameters("RoleName UserName GroupName Right Pattern RemovePolicyName"),
+        recordedParameters: RecordedParameters(
+            "RoleName UserName GroupName Right Pattern RemovePolicyName AcceptBypass"),
         secretMembers: [], requiredComponents: []
     ).servingFailover()
 }
@@ -32,6 +33,7 @@ enum EditPolicyGrant: Operation {
         let pattern: String?
         let removedPolicyName: String?
         let overwritesEdited: Bool
+        let acceptsBypass: Bool
 
         init(reading members: inout Members) {
             let name = StringShape(1...128)
@@ -44,6 +46,7 @@ enum EditPolicyGrant: Operation {
             pattern = members.optional("Pattern", StringShape(1...1_024))
             removedPolicyName = members.optional("RemovePolicyName", name)
             overwritesEdited = members.flag("OverwriteEdited")
+            acceptsBypass = members.flag("AcceptBypass")
         }
 
         func holder() throws(APIError) -> PolicyHolder {
@@ -59,10 +62,12 @@ enum EditPolicyGrant: Operation {
 
     struct Output: OutputStructure {
         let changed: Bool
+        var bypasses: [String] = []
         var warnings: [String] = []
 
         func write(to json: inout JSONWriter) {
             json.member("Changed", changed)
+            if !bypasses.isEmpty { json.array("Bypasses", bypasses) { $0.string($1) } }
             json.array("Warnings", warnings) { $0.string($1) }
         }
     }
@@ -119,8 +124,9 @@ enum EditPolicyGrant: Operation {
 
         if !changed { call.state.audit?.add { $0.add(.detail, "changed=false") } }
         var output = Output(changed: changed)
-        if added != nil, case .role(let name) = holder, name.lowercased() == AccessGrant.roleName {
-            output.warnings.append("Grant to a team or a person instead: \(AccessGrant.sharedRoleWarning)")
+        if changed, added != nil, case .role = holder {
+            output.bypasses = try call.checkApprovals(
+                from: identities, to: editor.identities, acceptsBypass: input.acceptsBypass)
         }
         if let removed, let grant = identities.parseGrant(removed.source.policyName, removed.document),
             try isAllowed(GrantPermission.action("Get", on: holder), on: call.resource)

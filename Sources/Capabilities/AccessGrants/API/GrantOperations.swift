@@ -19,7 +19,8 @@ extension Service {
         answersWritesEarly: true,
         recordedParameters: RecordedParameters(
             "Team Person Right Pattern DurationSeconds RequireMfa Approvers MaxDurationSeconds RotateAfter "
-                + "ApproverTeams ApproverPeople ShowNames ReplacesGrantId KeepExpiry OffboardedPerson"),
+                + "ApproverTeams ApproverPeople ShowNames ReplacesGrantId KeepExpiry OnlyIfNew AcceptBypass "
+                + "OffboardedPerson"),
         secretMembers: [], requiredComponents: []
     ).servingFailover()
 }
@@ -102,6 +103,8 @@ enum PutAccessGrant: GrantChange {
         let approval: ApprovalInput
         let replacedID: String?
         let keepsExpiry: Bool
+        let isOnlyIfNew: Bool
+        let acceptsBypass: Bool
 
         init(reading members: inout Members) {
             grant = GrantInput(reading: &members)
@@ -111,14 +114,9 @@ enum PutAccessGrant: GrantChange {
             approval = ApprovalInput(reading: &members)
             replacedID = members.optional("ReplacesGrantId", StringShape(1...64))
             keepsExpiry = members.flag("KeepExpiry")
+            isOnlyIfNew = members.flag("OnlyIfNew")
+            acceptsBypass = members.flag("AcceptBypass")
         }
-    }
-
-    /// Replacing a grant also needs the permissions to revoke it.
-    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] {
-        guard input.replacedID != nil else { return permissions(for: iamActions, call) }
-        return permissions(for: iamActions + DeleteAccessGrant.iamActions, call)
-            + [RequiredPermission("conclave:\(DeleteAccessGrant.name)", on: .any)]
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
@@ -131,33 +129,58 @@ enum PutAccessGrant: GrantChange {
                 try call.services.authorizer.check(call.grantRole, call).require(Action("iam:CreateRole"))
             }
             let old = input.replacedID.flatMap { identities?.grant(id: $0) }
-            if let old { call.state.audit?.add { $0.add(.detail, "replaces=\(old.label)") } }
+            if let old {
+                call.state.audit?.add { $0.add(.detail, "replaces=\(old.label)") }
+                if GrantReplacement.revokes(old, for: grant) { try requirePermissionsToRevoke(call) }
+            }
             let expected = old.flatMap { replacement?.inheritingExpiry(grant, from: $0) } ?? grant
             return try call.readOffloaded { try warnings(about: expected, replacing: old, call, $0) }.flatMap {
                 warnings throws(APIError) in
-                try put(grant, replacement, warnings: warnings, call)
+                try put(grant, replacement, input, warnings: warnings, call)
             }
         }
     }
 
-    private static func put(_ grant: AccessGrant, _ replacement: GrantReplacement?, warnings: [String], _ call: Call)
-        throws(APIError) -> Reply<ClosureOutput>
-    {
+    private static func requirePermissionsToRevoke(_ call: Call) throws(APIError) {
+        for action in DeleteAccessGrant.iamActions {
+            for resource in [Resource.identity(arn: "*", displayName: "*"), call.grantRole] {
+                try call.services.authorizer.check(resource, call).require(Action(action))
+            }
+        }
+        try call.services.authorizer.check(.any, call).require(Action("conclave:\(DeleteAccessGrant.name)"))
+    }
+
+    private static func put(
+        _ grant: AccessGrant, _ replacement: GrantReplacement?, _ input: Input, warnings: [String], _ call: Call
+    ) throws(APIError) -> Reply<ClosureOutput> {
         let roleID = UniqueID.make(.role, random: SecureRandom.bytes(UniqueID.randomByteCount))
-        return try call.changeIdentities { identities throws(IdentityFailure) in
+        return try call.changeIdentities { identities throws(IdentityFailure) -> Result<ClosureOutput, APIError> in
+            let before = identities
+            if input.isOnlyIfNew {
+                try GrantReplacement.refuseOtherTerms(than: grant, in: before, at: call.epochSeconds)
+            }
             let (stored, previous) =
                 if let replacement {
                     try replacement.apply(grant, to: &identities, roleID: roleID, at: call.epochSeconds)
                 } else {
                     try identities.putGrant(grant, roleID: roleID, at: call.epochSeconds)
                 }
-            return ClosureOutput { json in
-                json.member("Changed", stored.id != previous?.id)
-                json.object("Grant", GrantOutput(stored).write)
-                if let previous, previous.id != stored.id { json.object("Replaced", GrantOutput(previous).write) }
-                json.array("Warnings", warnings) { $0.string($1) }
+            let bypasses: [String]
+            do throws(APIError) {
+                bypasses = try call.checkApprovals(from: before, to: identities, acceptsBypass: input.acceptsBypass)
+            } catch {
+                identities = before
+                return .failure(error)
             }
-        }
+            return .success(
+                ClosureOutput { json in
+                    json.member("Changed", stored.id != previous?.id)
+                    json.object("Grant", GrantOutput(stored).write)
+                    if let previous, previous.id != stored.id { json.object("Replaced", GrantOutput(previous).write) }
+                    json.array("Bypasses", bypasses) { $0.string($1) }
+                    json.array("Warnings", warnings) { $0.string($1) }
+                })
+        }.map { result throws(APIError) in try result.get() }
     }
 
     private static func warnings(
@@ -179,6 +202,11 @@ enum PutAccessGrant: GrantChange {
         let approval = try input.approval.validated(for: pattern)
         guard right != .audit || approval == nil else {
             throw APIError(.validation, "The right audit cannot be requested. Grant it for a limited time instead.")
+        }
+        guard grantee.kind == .team || approval?.allApprovers != [grantee] else {
+            throw APIError(
+                .validation,
+                "Nobody could approve, since a person cannot answer their own requests. Name another approver.")
         }
         guard let settings else {
             throw APIError(

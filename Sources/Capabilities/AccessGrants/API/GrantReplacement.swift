@@ -41,6 +41,24 @@ struct GrantReplacement: Sendable {
         return (identities.grant(id: stored.id) ?? stored, old)
     }
 
+    /// Whether the edit does what otherwise takes a revocation: it ends the old grant, its approval or its second factor.
+    static func revokes(_ old: AccessGrant, for new: AccessGrant) -> Bool {
+        let (old, new) = (DeclaredGrant(old), DeclaredGrant(new))
+        return old.key != new.key || new.dropsSafeguard(of: old)
+    }
+
+    /// For the member `OnlyIfNew`. A grant with the same terms passes, so that the call is safe to repeat.
+    static func refuseOtherTerms(than new: AccessGrant, in identities: AccountIdentities, at now: Int64)
+        throws(IdentityFailure)
+    {
+        guard let old = identities.grant(matching: new), !old.hasExpired(at: now),
+            (old.expiresAt, old.requiresSecondFactor, old.approval) != (
+                new.expiresAt, new.requiresSecondFactor, new.approval
+            )
+        else { return }
+        throw IdentityFailure(.entityAlreadyExists, "There is already \(old.label), with other terms. Edit that one.")
+    }
+
     func inheritingExpiry(_ new: AccessGrant, from old: AccessGrant) -> AccessGrant {
         var grant = new
         if keepsExpiry { grant.expiresAt = old.expiresAt }

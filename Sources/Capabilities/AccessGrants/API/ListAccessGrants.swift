@@ -24,6 +24,8 @@ enum ListAccessGrants: Operation {
         let granteeKind: String?
         let granteeName: String?
         let pattern: String?
+        let team: String?
+        let person: String?
 
         init(reading members: inout Members) {
             token = members.optional("NextToken", StringShape(1...8_192))
@@ -32,6 +34,8 @@ enum ListAccessGrants: Operation {
                 "GranteeKind", StringShape(oneOf: ["team", "person", "role", "user", "group"]))
             granteeName = members.optional("GranteeName", GrantShapes.name)
             pattern = members.optional("Pattern", StringShape(1...1_024))
+            team = members.optional("Team", GrantShapes.name)
+            person = members.optional("Person", GrantShapes.name)
         }
     }
 
@@ -49,13 +53,18 @@ enum ListAccessGrants: Operation {
         }
         let token = input.token ?? ""
         guard let cursor = Base64URL.decode(token.utf8.span.bytes) else { throw .invalidNextToken }
+        let grantee = try (input.team ?? input.person).map { name throws(APIError) in
+            try AccessGrant.Grantee(input.team == nil ? .person : .team, input: name)
+        }
         return try call.readOffloaded { store in
             let issuer = try store.signIn.settings()?.issuerName
             let rows =
-                try call.services.identities.account(call.account).map { try grants(of: $0.identities, call) } ?? []
+                try call.services.identities.account(call.account).map {
+                    try grants(of: $0.identities, to: grantee, call)
+                } ?? []
             let remaining = rows.map { (key: $0.sortKey, row: $0) }.filter { cursor.lexicographicallyPrecedes($0.key) }
                 .sorted { $0.key.lexicographicallyPrecedes($1.key) }
-            var check = try GrantWarnings(call, store)
+            var check = grantee == nil ? try GrantWarnings(call, store) : nil
             let page = remaining.prefix(pageSize).map { entry in
                 var row = entry.row
                 row.hasOtherIssuer = row.jobs == nil && row.issuer != nil && issuer != nil && row.issuer != issuer
@@ -105,6 +114,7 @@ enum ListAccessGrants: Operation {
         return ClosureOutput { json in
             // A client of release 0.13.0 warns unless this is true.
             json.member("RecordsRevocations", true)
+            json.member("IncludesEverybody", true)
             json.array("GranteeAccess", OtherRights.shortened(sources ?? [])) { $0.string($1) }
             json.array("PersonalLogins", logins) { json, login in
                 json.object { json in
@@ -115,8 +125,14 @@ enum ListAccessGrants: Operation {
         }
     }
 
-    private static func grants(of identities: AccountIdentities, _ call: Call) throws -> [GrantOutput] {
-        var rows = identities.allGrants.filter { !$0.hasExpired(at: call.epochSeconds) }.map(GrantOutput.init)
+    /// - Parameter grantee: Limits the rows to what `conclave access grant` has given that team or person.
+    private static func grants(of identities: AccountIdentities, to grantee: AccessGrant.Grantee?, _ call: Call) throws
+        -> [GrantOutput]
+    {
+        var rows = identities.allGrants.filter {
+            !$0.hasExpired(at: call.epochSeconds) && grantee.map($0.grantee.isSame) != false
+        }.map(GrantOutput.init)
+        guard grantee == nil else { return rows }
         for (source, right, pattern) in identities.policyGrants {
             let repositoryRow =
                 source.holderKind == "role"

@@ -4,8 +4,9 @@ package import Identities
 package import SignIn
 internal import State
 
-/// Finds the grants that do not have their intended effect: their names match nobody, or a wider right bypasses their
-/// approval. It compares patterns, and ignores Denies and conditions. One value serves one call.
+/// Finds the grants that probably lack their intended effect: their names match nobody, or a wider right may bypass their
+/// approval. Unlike ``ApprovalCheck``, it also goes by who is signed in and by hand-written policies, so it refuses
+/// nothing. It ignores Denies and conditions. One value serves one call.
 package struct GrantWarnings {
     package static let signInCountMax = 1_000
     /// The number of bypasses that are reported for one grant.
@@ -22,7 +23,7 @@ package struct GrantWarnings {
     private var stepsLeft = 50_000_000
     private var grantsByGrantee: [AccessGrant.Grantee: PrefixIndex<AccessGrant>] = [:]
     private var reachByGrantee: [AccessGrant.Grantee: [AccessGrant.Grantee]] = [:]
-    private var allowsByRole: [String: [(policy: String, statement: AllowStatement)]] = [:]
+    private var allowsByRole: [String: [(policy: String, granted: SecretPattern?, statement: AllowStatement)]] = [:]
     /// The roles to which `conclave sign-in grant` has admitted each grantee.
     private var rolesByGrantee: [AccessGrant.Grantee: [String]] = [:]
     private var rolesByDomain: [String: [String]] = [:]
@@ -60,7 +61,11 @@ package struct GrantWarnings {
     package mutating func warnings(about grant: AccessGrant) -> [String] { review(grant).warnings }
 
     /// Returns all warnings about a grant, and those among them that a role causes.
-    mutating func review(_ grant: AccessGrant) -> (warnings: [String], byRole: [(role: String, warning: String)]) {
+    ///
+    /// - Parameter isNew: Whether to leave out what ``ApprovalCheck`` reports about the grantee's own grants.
+    mutating func review(_ grant: AccessGrant, isNew: Bool = false) -> (
+        warnings: [String], byRole: [(role: String, warning: String)]
+    ) {
         guard grant.issuer == issuer else { return ([], []) }
         let approvers = grant.approval?.allApprovers ?? []
         var warnings = ([grant.grantee] + approvers.filter { $0 != grant.grantee }).compactMap(names.warning(about:))
@@ -73,6 +78,7 @@ package struct GrantWarnings {
             let candidates = grants(to: grantee).values(overlapping: grant.literalPrefix)
             stepsLeft -= candidates.count * Self.stepsPerPair
             for other in candidates where bypasses.count < Self.bypassCountMax {
+                if isNew, Self.isProvable(other, against: grant) { continue }
                 if let bypass = bypass(of: grant, by: other) { bypasses.append(bypass) }
             }
         }
@@ -84,16 +90,21 @@ package struct GrantWarnings {
 
     /// Returns the warnings about a grant that is about to be stored, and about the approvals that it bypasses.
     mutating func warnings(aboutNew grant: AccessGrant) -> [String] {
-        var warnings = warnings(about: grant)
+        var warnings = review(grant, isNew: true).warnings
         let countMax = warnings.count + Self.bypassCountMax
         for guarded in identities.allGrants where guarded.approval != nil && warnings.count < countMax {
             guard guarded.issuer == issuer, !guarded.hasExpired(at: now), grant.mayOverlap(guarded),
+                !Self.isProvable(grant, against: guarded),
                 reach(of: guarded.grantee).contains(where: grant.grantee.isSame),
                 let bypass = bypass(of: guarded, by: grant)
             else { continue }
             warnings.append(bypass)
         }
         return warnings + incompleteWarnings.filter { !warnings.contains($0) }
+    }
+
+    private static func isProvable(_ other: AccessGrant, against guarded: AccessGrant) -> Bool {
+        other.grantee.isSame(as: guarded.grantee) && !other.pattern.utf8.contains(UInt8(ascii: "$"))
     }
 
     func warning(aboutSignInOf kind: String, named name: String) -> String? {
@@ -154,7 +165,10 @@ package struct GrantWarnings {
         let allows =
             allowsByRole[role]
             ?? identities.policyDocuments(ofRole: role).flatMap { source, document in
-                AllowStatement.all(in: document).map { (policy: source.policyName, statement: $0) }
+                let granted = identities.parseGrant(source.policyName, document)?.pattern
+                return AllowStatement.all(in: document).map {
+                    (policy: source.policyName, granted: granted, statement: $0)
+                }
             }
         allowsByRole[role] = allows
         guard !allows.isEmpty, stepsLeft >= 0, let pattern = try? SecretPattern(guarded.pattern) else { return [] }
@@ -168,8 +182,10 @@ package struct GrantWarnings {
             case .admin: "iam:PutRolePolicy"
             case .audit: "conclave:SearchAuditRecords"
             }
-        for (policy, statement) in allows where spendSteps(statement.summary.utf8.count, pattern.text.utf8.count) {
+        for (policy, granted, statement) in allows
+        where spendSteps(statement.summary.utf8.count, pattern.text.utf8.count) {
             guard statement.allows(action), statement.covers(arn) else { continue }
+            if let granted, pattern.contains(granted), !granted.contains(pattern) { continue }
             return [
                 "The approval of \(guarded.label) can be bypassed: they can sign in to the role \(role), whose policy "
                     + "\(policy) may allow the same, or a part of it, without approval."

@@ -28,6 +28,10 @@ struct OtherAccess {
                 json.member("Pattern", ifPresent: pattern?.text)
             }
             sources = answer.list("GranteeAccess").compactMap(\.text)
+            if sources == [], !answer.isTrue("IncludesEverybody") {
+                sources = nil
+                failure = "a node of release 0.13.0 does not look at the policies for everybody"
+            }
             personalLogins = answer.list("PersonalLogins").map {
                 CoveredLogin(name: $0["Name"]?.text ?? "", sessionsMayRemain: $0["SessionsMayRemain"]?.text)
             }

@@ -75,6 +75,6 @@ extension APIClient {
     /// Warns about a new grant's pattern that is probably mistyped. Says nothing if the search fails.
     func warnIfNothingMatches(_ pattern: SecretPattern) async {
         guard let warning = try? await PatternCheck(pattern, isGranted: true).warning(asking: self) else { return }
-        FileHandles.printToStandardError("Warning: \(warning)")
+        FileHandles.warn(warning)
     }
 }

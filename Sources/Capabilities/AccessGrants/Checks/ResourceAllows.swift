@@ -12,8 +12,6 @@ struct ResourceAllows {
 
     let identities: AccountIdentities
     let store: StateStore
-    /// Whether a statement for everybody counts as naming the user or role.
-    var includesEverybody = true
 
     /// Returns the account's resources whose own policies or KMS grants name a user or role, as sorted ARNs.
     func resources(naming principal: Identity) throws -> (secrets: [String], keys: [String], roles: [String]) {
@@ -22,9 +20,26 @@ struct ResourceAllows {
         }
         let grantedKeys = try keyGrants(to: principal).keys.map { $0.arn(in: store.scope) }
         return (
-            own(try secretPolicies(naming: principal).map(\.arn)),
-            own(try keyPolicies(naming: principal).map(\.arn) + grantedKeys),
-            own(try trustPolicies(naming: principal).map(\.arn))
+            own(try secretPolicies(naming: [.id(principal.id)]).map(\.arn)),
+            own(try keyPolicies(naming: [.id(principal.id)]).map(\.arn) + grantedKeys),
+            own(try trustPolicies(naming: [.id(principal.id)]).map(\.arn))
+        )
+    }
+
+    /// Returns the account's secrets that a policy opens to everybody, and its roles that everybody may assume, perhaps
+    /// under conditions, as sorted ARNs.
+    func resourcesForEverybody() throws -> (secrets: [String], roles: [String]) {
+        func own(_ documents: [Document], allowing isRelevant: (String) -> [AllowStatement]) -> [String] {
+            documents.filter {
+                ResourceName(arn: $0.arn)?.account == identities.account
+                    && isRelevant($0.text).contains { $0.namesPrincipal("*") }
+            }.map(\.arn).sorted()
+        }
+        return (
+            own(try secretPolicies(naming: [.everyone]), allowing: OtherRights.statementsGivingAccess),
+            own(try trustPolicies(naming: [.everyone])) {
+                AllowStatement.all(in: $0).filter { $0.allows("sts:AssumeRole") }
+            }
         )
     }
 
@@ -33,7 +48,8 @@ struct ResourceAllows {
     func byResource() throws -> [String: [String]] {
         guard let role = identities.grantRole else { return [:] }
         var summaries: [String: [String]] = [:]
-        for (arn, text) in try secretPolicies(naming: role) + keyPolicies(naming: role) + trustPolicies(naming: role)
+        let named: [NamedPrincipal] = [.id(role.id), .everyone]
+        for (arn, text) in try secretPolicies(naming: named) + keyPolicies(naming: named) + trustPolicies(naming: named)
         where arn != role.arn && ResourceName(arn: arn)?.account == identities.account {
             let statements = AllowStatement.all(in: text).filter { $0.namesPrincipal(role.id) }
             if !statements.isEmpty { summaries[arn] = statements.map(\.actionSummary) }
@@ -48,7 +64,7 @@ struct ResourceAllows {
     /// everybody.
     func trustingRoleARNs() throws -> [String] {
         guard let role = identities.grantRole else { return [] }
-        return try trustPolicies(naming: role).map(\.arn).filter {
+        return try trustPolicies(naming: [.id(role.id), .everyone]).map(\.arn).filter {
             $0 != role.arn && ResourceName(arn: $0)?.account == identities.account
         }
     }
@@ -67,27 +83,28 @@ struct ResourceAllows {
         }
     }
 
-    private func secretPolicies(naming role: Identity) throws -> [Document] {
-        let rows = try rows(of: SecretPolicies.self, naming: role)
+    private func secretPolicies(naming principals: [NamedPrincipal]) throws -> [Document] {
+        let rows = try rows(of: SecretPolicies.self, naming: principals)
         guard !rows.isEmpty else { return [] }
         return try store.secrets.arns(ofPolicyRows: Set(rows.keys)).map { ("\($1)", rows[$0]?.text ?? "") }
     }
 
-    private func keyPolicies(naming role: Identity) throws -> [Document] {
-        try rows(of: KeyPolicies.self, naming: role).values.map { ($0.owner?.arn ?? "", $0.text ?? "") }
+    private func keyPolicies(naming principals: [NamedPrincipal]) throws -> [Document] {
+        try rows(of: KeyPolicies.self, naming: principals).values.map { ($0.owner?.arn ?? "", $0.text ?? "") }
     }
 
-    private func trustPolicies(naming role: Identity) throws -> [Document] {
-        try rows(of: IdentityPolicies.self, naming: role).values.compactMap { row in
+    private func trustPolicies(naming principals: [NamedPrincipal]) throws -> [Document] {
+        try rows(of: IdentityPolicies.self, naming: principals).values.compactMap { row in
             let name = String(row.owner?.arn.split(separator: "/").last ?? "")
             return identities.roleAndTrustPolicy(ofRole: name).map { (row.owner?.arn ?? "", $0.role.trustPolicy) }
         }
     }
 
-    private func rows<Source: PolicyTable>(of _: Source.Type, naming role: Identity) throws -> [[UInt8]: PolicyInRow] {
+    private func rows<Source: PolicyTable>(of _: Source.Type, naming principals: [NamedPrincipal]) throws -> [[UInt8]:
+        PolicyInRow]
+    {
         try store.withIndex(AllowedPrincipal<Source>.self) { index, txn in
             var rows: [[UInt8]: PolicyInRow] = [:]
-            let principals: [NamedPrincipal] = [.id(role.id)] + (includesEverybody ? [.everyone] : [])
             for entry in principals.flatMap({ index.entries[AllowedPrincipal(principal: $0)] ?? [] }) {
                 rows[entry.key] = try Source.policies(inRow: entry.key, of: store, txn).first
             }

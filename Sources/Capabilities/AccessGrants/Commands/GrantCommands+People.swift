@@ -9,42 +9,6 @@ internal import IAM
 internal import Identities
 internal import JSON
 
-extension AccessCommands.Grant {
-    private struct Result: Encodable {
-        let grant: GrantRow
-        let changed: Bool
-        let replaced: GrantRow?
-        let warnings: [String]
-    }
-
-    func grantToPeople() async throws {
-        let pattern = try target.pattern()
-        let seconds = try target.duration.map {
-            try DurationText.seconds($0, option: "--for", max: PutAccessGrant.durationSecondsMax)
-        }
-        let maxSeconds = try target.maxDuration.map {
-            try DurationText.seconds($0, option: "--max-duration", max: GrantShapes.approvalSecondsMax)
-        }
-        let client = try options.client(retryPolicy: .conflicts)
-        let answer = try await client.callAccessAPI(PutAccessGrant.name) { json in
-            target.writeGrant(on: pattern, to: &json)
-            if let seconds { json.member("DurationSeconds", seconds) }
-            json.member("RequireMfa", target.requireMfa)
-            target.writeApproval(maxSeconds: maxSeconds, to: &json)
-        }
-        let result = Result(
-            grant: GrantRow(answer["Grant"] ?? .null), changed: answer.isTrue("Changed"),
-            replaced: answer["Replaced"].map(GrantRow.init), warnings: answer.list("Warnings").compactMap(\.text))
-        let lines =
-            ["\(result.changed ? "Granted" : "Already granted"): \(result.grant.sentence)"]
-            + (result.replaced.map { ["It replaces: \($0.sentence)"] } ?? [])
-        try CommandReport(result, text: lines.map { $0.asOneLine + "\n" }.joined()).print(as: options.format)
-        result.replaced?.warnOfConsequences(replacedBy: result.grant)
-        for warning in result.warnings { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
-        if let pattern { await client.warnIfNothingMatches(pattern) }
-    }
-}
-
 extension AccessCommands.Revoke {
     private struct Result: Encodable {
         let changed: Bool
@@ -130,10 +94,12 @@ extension AccessCommands {
             let sharedRights = grants.filter { $0.kind == "role" && $0.name == AccessGrant.roleName }.flatMap { grant in
                 grant.allows?.map { "\(grant.scopeText): \($0)" } ?? ["\(grant.right) \(grant.scopeText)"]
             }
-            let warning =
+            let sharedText =
                 sharedRights.isEmpty
                 ? ""
-                : "\nWarning: \(AccessGrant.sharedRoleWarning)\n" + sharedRights.map { "  \($0.asOneLine)\n" }.joined()
+                : "\nEverybody who has a grant or approves requests also has these rights of the role "
+                    + "\(AccessGrant.roleName), without approval:\n"
+                    + sharedRights.map { "  \($0.asOneLine)\n" }.joined()
             let others = try await client.callAccessAPI(ListAccessGrants.name) { $0.member("OtherRights", true) }
             let result = Result(
                 grants: grants, otherRights: others.list("OtherRights").compactMap(\.text),
@@ -141,12 +107,10 @@ extension AccessCommands {
             let table =
                 grants.isEmpty
                 ? "There are no grants. Make one: conclave access grant --team TEAM --read 'FOLDER/*'\n"
-                : TextTable.text(["WHO", "WHAT", "RIGHT", "UNTIL", "APPROVAL"], rows) + warning
-            try CommandReport(result, text: table + result.otherText).print(as: options.format)
-            var printed: Set<String> = []
-            for text in grants.flatMap({ $0.warnings ?? [] }) where printed.insert(text).inserted {
-                FileHandles.printToStandardError("Warning: \(text.asOneLine)")
-            }
+                : TextTable.text(["WHO", "WHAT", "RIGHT", "UNTIL", "APPROVAL"], rows) + sharedText
+            var seen: Set<String> = []
+            let warnings = grants.flatMap { $0.warnings ?? [] }.filter { seen.insert($0).inserted }.map(\.asOneLine)
+            try CommandReport(result, text: table + result.otherText, warnings: warnings).print(as: options.format)
         }
     }
 }
@@ -229,23 +193,10 @@ struct GrantRow: Encodable {
         }
     }
 
-    /// Warns of what follows from removing or replacing this grant.
-    func warnOfConsequences(replacedBy new: GrantRow? = nil) {
-        for file in managedBy ?? [] {
-            let name = file.asOneLine
-            let text =
-                if let new {
-                    new.expiresAt == nil
-                        ? "the file '\(name)' has the old terms; change it too. Until then, 'conclave apply' fails if "
-                            + "the grant now allows less, and changes the grant back if it allows more."
-                        : "the file '\(name)' cannot restore its permanent grant; for that, grant it without --for."
-                } else {
-                    GrantRevocation.warning(aboutFile: name)
-                }
-            FileHandles.printToStandardError("Warning: \(text)")
-        }
-        guard approvers != nil else { return }
-        FileHandles.printToStandardError("Warning: all requests and approvals under the old grant have ended.")
+    /// Warns of what follows from removing this grant.
+    func warnOfConsequences() {
+        for file in managedBy ?? [] { FileHandles.warn(GrantRevocation.warning(aboutFile: file.asOneLine)) }
+        if approvers != nil { FileHandles.warn("all requests and approvals under the old grant have ended.") }
     }
 
     var sentence: String {

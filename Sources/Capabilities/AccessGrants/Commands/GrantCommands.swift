@@ -15,6 +15,11 @@ extension AccessCommands {
             discussion: """
                 A grant covers the secrets and their KMS keys. Grants add up. Only --admin and --audit allow ListSecrets, which shows all names.
 
+                Options that you leave out keep their values; --reset returns one to its default.
+
+                A grant that defeats an approval is refused. With --for, or as an exception inside the approval's \
+                pattern, it asks for consent. For a role, user, group or repository, --dry-run prints the policy.
+
                 Example:
                   conclave access grant --team payments --read 'prod/payments/*'
                   conclave access grant --team payments --write 'prod/*' --approvers security --max-duration 4h
@@ -23,29 +28,36 @@ extension AccessCommands {
                 """)
 
         @OptionGroup var target: SecretGrantOptions
-        @Flag(help: "Print the policy, and change nothing.")
-        var dryRun = false
+        @OptionGroup var reset: ResetOption<Term>
+        @OptionGroup var confirmation: Confirmation<PlainConsent>
         @OptionGroup var options: ClientOptions
 
+        func validate() throws {
+            let given = Set(target.termOptions)
+            try reset.validate(
+                given: Dictionary(uniqueKeysWithValues: Term.allCases.map { ($0, given.contains("--\($0.rawValue)")) }))
+        }
+
         func run() async throws {
-            if target.isForPeople {
-                guard !dryRun else { throw ValidationError("--dry-run is for --role, --user and --group.") }
-                return try await grantToPeople()
-            }
+            if target.isForPeople { return try await grantToPeople() }
             let (grantee, grant, repository) = try await target.resolve(options)
             if let repository { return try await give(grant, to: repository) }
-            if dryRun { return FileHandles.print(grant.document + "\n") }
+            if confirmation.isDryRun { return FileHandles.print(grant.document + "\n") }
             let arn = try await grantee.arn()
-            let changed = try await grantee.add(grant)
+            let (changed, bypasses) = try await withConsentToBypass { try await grantee.add(grant, acceptsBypass: $0) }
             let permissionText = "\(grant.access == .read ? "read" : "read and write") \(grant.pattern.text)"
-            try CommandReport(
-                Change(principal: arn, policyName: grant.policyName, changed: changed),
-                text:
-                    "The policy \(grant.policyName) \(changed ? "now" : "already") allows \(grantee.displayName) to \(permissionText)\n"
-            ).print(as: options.format)
+            var lines = [
+                "The policy \(grant.policyName) \(changed ? "now" : "already") allows \(grantee.displayName) to \(permissionText)"
+            ]
             if grantee.kind == .role, grantee.name.lowercased() == AccessGrant.roleName {
-                FileHandles.printToStandardError("Warning: \(AccessGrant.sharedRoleWarning) Use --team or --person.")
+                lines.append("Everybody who has a grant or approves requests has this role.")
             }
+            lines += Self.lines(forBypasses: bypasses)
+            try CommandReport(
+                Change(
+                    principal: arn, policyName: grant.policyName, changed: changed,
+                    bypasses: bypasses.isEmpty ? nil : bypasses), text: lines.map { $0.asOneLine + "\n" }.joined()
+            ).print(as: options.format)
             if grantee.kind == .role { await grantee.client.warnOfBypassedApprovals(inRole: grantee.name) }
             await grantee.client.warnIfNothingMatches(grant.pattern)
         }
@@ -142,6 +154,7 @@ extension AccessCommands {
         let principal: String
         let policyName: String
         let changed: Bool
+        var bypasses: [String]?
         var stillAllowedBy: [String]?
         var unchecked: [String]?
         /// Nil if it was not checked.

@@ -82,22 +82,23 @@ struct Grantee {
 
     // MARK: Changing
 
-    /// - Returns: Whether anything changed.
-    func add(_ grant: SecretGrant) async throws -> Bool {
-        try await editOnNode { json in
+    /// - Returns: Whether anything changed, and the bypasses of approvals that were accepted.
+    func add(_ grant: SecretGrant, acceptsBypass: Bool = false) async throws -> (changed: Bool, bypasses: [String]) {
+        let answer = try await editOnNode { json in
             json.member("Right", grant.access.rawValue)
             json.member("Pattern", grant.pattern.text)
             json.member("OverwriteEdited", true)
+            if acceptsBypass { json.member("AcceptBypass", true) }
         }
+        return (answer.isTrue("Changed"), answer.list("Bypasses").compactMap(\.text))
     }
 
     /// - Returns: Whether there was such a grant.
     func remove(_ grant: SecretGrant) async throws -> Bool {
-        try await editOnNode { $0.member("RemovePolicyName", grant.policyName) }
+        try await editOnNode { $0.member("RemovePolicyName", grant.policyName) }.isTrue("Changed")
     }
 
-    /// - Returns: Whether anything changed.
-    private func editOnNode(_ write: (inout JSONWriter) -> Void) async throws -> Bool {
+    private func editOnNode(_ write: (inout JSONWriter) -> Void) async throws -> JSONValue {
         try await client.callAccessAPI("EditPolicyGrant") { json in
             switch kind {
             case .role: json.member("RoleName", name)
@@ -105,7 +106,7 @@ struct Grantee {
             case .group: json.member("GroupName", name)
             }
             write(&json)
-        }.isTrue("Changed")
+        }
     }
 
     // MARK: Calls

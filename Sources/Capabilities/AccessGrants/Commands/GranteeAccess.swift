@@ -30,20 +30,29 @@ struct GranteeAccess {
             }
             return OtherRights.statementsGivingAccess(in: document).isEmpty ? nil : source.policyLabel
         }
-        let named = try ResourceAllows(identities: identities, store: store, includesEverybody: false)
-            .resources(naming: identity)
-        return try fromPolicies + secretSources(named.secrets)
+        let allows = ResourceAllows(identities: identities, store: store)
+        let named = try allows.resources(naming: identity)
+        let sources =
+            try fromPolicies + secretSources(named.secrets)
             + named.keys.map { "the policy or a KMS grant of the key \($0)" }
             + named.roles.map { "the trust policy of \($0)" }
+        // A group makes no calls.
+        if case .group = holder { return sources }
+        let open = try allows.resourcesForEverybody()
+        let suffix = ", if its statement for everybody applies"
+        return try sources + secretSources(open.secrets.filter { !named.secrets.contains($0) }, suffix: suffix)
+            + open.roles.filter { $0 != identity.arn && !named.roles.contains($0) }.map {
+                "the trust policy of \($0)\(suffix)"
+            }
     }
 
-    private func secretSources(_ arns: [String]) throws -> [String] {
+    private func secretSources(_ arns: [String], suffix: String = "") throws -> [String] {
         guard !arns.isEmpty else { return [] }
         let listAction = Action("secretsmanager:ListSecrets")
         guard try call.services.authorizer.check(.any, call).isAllowed(listAction) else {
             return ["the policies of secrets (\(arns.count)); to see their names, get \(listAction.name)"]
         }
-        return arns.map { "the policy of the secret \($0)" }
+        return arns.map { "the policy of the secret \($0)\(suffix)" }
     }
 
     private func sources(of grantee: AccessGrant.Grantee) throws -> [String] {

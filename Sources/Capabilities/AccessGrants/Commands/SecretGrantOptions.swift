@@ -99,10 +99,8 @@ struct SecretGrantOptions: ParsableArguments {
         guard Set(approvers).count <= 1 else {
             throw ValidationError("Give --approvers once. To add single people, use --approver-person.")
         }
-        guard needsApproval || maxDuration == nil && !rotateAfter && !showNames else {
-            throw ValidationError(
-                "--show-names, --max-duration and --rotate-after need --approvers or --approver-person.")
-        }
+        // A team or person may have approvers already.
+        if !isForPeople, !needsApproval { try refuseTermsOfApproval() }
         guard isForPeople || !admin else {
             throw ValidationError(
                 "--admin is for --team and --person. To others, attach AdministratorAccess in IAM, like: "
@@ -117,6 +115,12 @@ struct SecretGrantOptions: ParsableArguments {
         }
     }
 
+    /// Throws if a term is given that only a grant with approvers has.
+    func refuseTermsOfApproval() throws {
+        guard maxDuration != nil || rotateAfter || showNames else { return }
+        throw ValidationError("--show-names, --max-duration and --rotate-after need --approvers or --approver-person.")
+    }
+
     /// Nil for `--admin` and `--audit`.
     func pattern() throws(CommandFailure) -> SecretPattern? {
         guard let text = (read + write).first else { return nil }
@@ -129,20 +133,6 @@ struct SecretGrantOptions: ParsableArguments {
         json.member("Person", ifPresent: person.first)
         json.member("Right", access.rawValue)
         json.member("Pattern", ifPresent: pattern?.text)
-    }
-
-    /// Writes the members of an ``ApprovalInput``.
-    func writeApproval(maxSeconds: Int64?, to json: inout JSONWriter) {
-        if !approverPerson.isEmpty {
-            json.array("ApproverTeams", approvers.suffix(1)) { $0.string($1) }
-            json.array("ApproverPeople", approverPerson) { $0.string($1) }
-            json.member("MaxDurationSeconds", maxSeconds ?? GrantShapes.approvalSecondsDefault)
-        } else {
-            json.member("Approvers", ifPresent: approvers.last)
-            if let maxSeconds { json.member("MaxDurationSeconds", maxSeconds) }
-        }
-        json.member("RotateAfter", rotateAfter)
-        if showNames { json.member("ShowNames", true) }
     }
 
     /// Returns the role, user or group, its policy, and the repository that the role stands for, if any.

@@ -15,7 +15,10 @@ extension AccessCommands.Grant {
     }
 
     func give(_ grant: SecretGrant, to role: RepositoryRole) async throws {
-        if dryRun {
+        var role = role
+        // The role's other grants share the pin, so only its name removes it.
+        role.unpins = reset.terms.hasName(of: .repositoryID)
+        if confirmation.isDryRun {
             let trustPolicy = try await role.plan().trust.policy(partition: role.partition, account: role.account)
             let preview = JSONWriter.text { json in
                 json.member("principal", role.arn)
@@ -27,7 +30,7 @@ extension AccessCommands.Grant {
             return FileHandles.print(preview + "\n")
         }
         let (trust, changes) = try await role.create()
-        let isNew = try await role.grantee.add(grant)
+        let isNew = try await role.grantee.add(grant).changed
         let template = JobTemplate(role: role, pattern: grant.pattern)
         let result = RepositoryResult(
             principal: role.arn, policyName: grant.policyName, changed: isNew || !changes.isEmpty, job: template.yaml,
@@ -41,9 +44,10 @@ extension AccessCommands.Grant {
 
             \(result.job)
             """
-        try CommandReport(result, verbatim: ColouredText((changes + [summary]).joined(separator: "\n"))).print(
-            as: options.format)
-        for warning in result.warnings { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
+        try CommandReport(
+            result, verbatim: ColouredText((changes + [summary]).joined(separator: "\n")),
+            warnings: result.warnings.map(\.asOneLine)
+        ).print(as: options.format)
         await role.client.warnIfNothingMatches(grant.pattern)
     }
 
@@ -61,7 +65,7 @@ extension AccessCommands.Revoke {
     /// - Returns: Why the role stays; nil if it is gone, so that no access can remain.
     func deleteIfUnused(_ role: RepositoryRole) async -> RepositoryRole.KeptReason? {
         do { return try await role.deleteIfUnused() } catch {
-            FileHandles.printToStandardError("Warning: \(role.grantee.displayName) was not deleted: \(error)")
+            FileHandles.warn("\(role.grantee.displayName) was not deleted: \(error)")
             return .init(text: "it could not be deleted")
         }
     }

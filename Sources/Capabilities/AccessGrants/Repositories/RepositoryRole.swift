@@ -30,6 +30,8 @@ struct RepositoryRole {
     let client: APIClient
     let partition: String
     let account: String
+    /// Whether to remove the ID that is pinned.
+    var unpins = false
 
     var grantee: Grantee { Grantee(kind: .role, name: trust.roleName, client: client) }
     var arn: String { "arn:\(partition):iam::\(account):role/\(trust.roleName)" }
@@ -47,7 +49,7 @@ struct RepositoryRole {
                 "\(trust.label) is pinned to the ID \(pinned), not \(requested); "
                     + "if the repository was created anew, revoke its grants first")
         }
-        return Plan(trust: existing.repositoryID == nil ? trust : existing, existing: existing)
+        return Plan(trust: existing.repositoryID == nil || unpins ? trust : existing, existing: existing)
     }
 
     /// Creates the provider and the role, without rights, and pins the repository's ID.
@@ -65,10 +67,12 @@ struct RepositoryRole {
             // Somebody else may have created it first.
             plan = try await self.plan()
         }
-        if let id = plan.trust.repositoryID, plan.existing?.repositoryID == nil {
+        if plan.trust.repositoryID != plan.existing?.repositoryID {
             try await client.iam(
                 "UpdateAssumeRolePolicy", ["RoleName": trust.roleName, "PolicyDocument": policy], isIdempotent: true)
-            changes.append("Pinned the repository's ID \(id).")
+            changes.append(
+                plan.trust.repositoryID.map { "Pinned the repository's ID \($0)." }
+                    ?? "Removed the repository's ID from all grants to these jobs.")
         }
         return (plan.trust, changes)
     }

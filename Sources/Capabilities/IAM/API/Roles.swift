@@ -191,7 +191,7 @@ enum UpdateAssumeRolePolicy: IAMChange {
         try PolicyHash.require(request.expectedHash) { () throws(IdentityFailure) in
             try iam.role(request.name).trustPolicy
         }
-        try iam.updateTrustPolicy(request.document, ofRole: request.name)
+        try call.updateTrustPolicy(request.document, ofRole: request.name, in: &iam)
         return NoResult()
     }
 }
