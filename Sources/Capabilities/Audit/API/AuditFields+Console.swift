@@ -3,7 +3,8 @@ internal import AuditRecords
 extension AuditFields {
     private static let lookupPrefixes = ["Describe", "List", "Lookup", "Search", "Simulate", "Validate"]
     private static let otherLookupActions: Set = [
-        "ExplainAccess", "GetCallerIdentity", "GetClusterStatus", "GetKeyPolicy", "GetKeyRotationStatus",
+        "CompareSecretAccess", "ExplainAccess", "GetCallerIdentity", "GetClusterStatus", "GetKeyPolicy",
+        "GetKeyRotationStatus",
         "GetResourcePolicy", "GetSecretUsage",
         "GetStatus",
     ]
