@@ -137,7 +137,7 @@ struct NodePlan {
         if hasLostProvider(declared, applied) { return "has lost its provider; remove it from the file, \(remedy)" }
         guard let recorded, let present = state.signIn?.settings else { return nil }
         let restored = AppliedSettings.settings(recorded, restoredBy: declared, over: present)
-        guard !restored.wideningWarnings(since: present).isEmpty else { return nil }
+        guard restored.admitsMore(than: present) else { return nil }
         func terms(_ settings: SignInSettings) -> [Field] {
             DeclaredSignIn(settings: settings, connection: .init(), isPublicClient: false).terms
         }

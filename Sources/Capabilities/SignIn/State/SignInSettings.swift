@@ -58,27 +58,15 @@ package struct SignInSettings: Codable, Equatable, Sendable {
         return warnings
     }
 
-    /// The changes from `old` by which more people may get a grant, in any account.
-    package func wideningWarnings(since old: SignInSettings) -> [String] {
-        func added(_ values: KeyPath<SignInSettings, [String]>) -> String? {
-            let new = self[keyPath: values].filter { !old[keyPath: values].contains($0) }
-            return new.isEmpty ? nil : new.joined(separator: ", ")
+    /// Whether a change from `old` may give more people a grant: by other claims, more values that count as a second
+    /// factor, more scopes, userinfo, or longer sessions.
+    package func admitsMore(than old: SignInSettings) -> Bool {
+        func hasMore(_ values: KeyPath<SignInSettings, [String]>) -> Bool {
+            !self[keyPath: values].allSatisfy(old[keyPath: values].contains)
         }
-        let reasons: [String?] = [
-            isSameClient(as: old) ? nil : "the new issuer or client decides who has which address and teams",
-            groupsClaim == old.groupsClaim
-                ? nil : "teams come from the claim \(groupsClaim), which people must not be able to edit",
-            nameClaim == old.nameClaim
-                ? nil
-                : "names, and patterns with ${aws:SourceIdentity}, follow "
-                    + (nameClaim.map { "the claim \($0)" } ?? "the address or subject"),
-            added(\.mfaAmr).map { "the amr \($0) counts as a second factor" },
-            added(\.mfaAcr).map { "the acr \($0) counts as a second factor" },
-            added(\.scopes).map { "the scope \($0) may add teams or addresses" },
-            asksUserinfo && !old.asksUserinfo ? "teams and addresses from userinfo count" : nil,
-            sessionSeconds > old.sessionSeconds ? "people keep their teams for longer without signing in again" : nil,
-        ]
-        return reasons.compactMap { $0 }.map { "sign-in may admit more people, in every account: \($0)" }
+        return !isSameClient(as: old) || groupsClaim != old.groupsClaim || nameClaim != old.nameClaim
+            || hasMore(\.mfaAmr) || hasMore(\.mfaAcr) || hasMore(\.scopes) || asksUserinfo && !old.asksUserinfo
+            || sessionSeconds > old.sessionSeconds
     }
 
     /// Authentik's issuers have the path `/application/o/SLUG/`.
