@@ -87,7 +87,7 @@ signIn:
   caConfigMap: ""
   # HOST or HOST:PORT of the provider, besides the issuer's.
   allowHosts: []
-  # More options of `conclave sign-in enable`, such as --groups-claim=roles.
+  # More options of `conclave sign-in enable`, such as --groups-claim=roles. One that you remove returns to its default.
   options: []
 
 # With s3.url or existingClaim, the leader saves snapshots there, and ships every change between them.

@@ -185,6 +185,11 @@ def test_configmap_digest_cannot_confirm_a_guessed_client_secret() -> None:
     )
 
 
+def test_a_setting_that_leaves_the_values_ends() -> None:
+    found = steps(render_preset("all"))
+    assert ["--reset=all" in one for name in ("pods", "sign-in") for one in found[name]["commands"]] == [True] * 3
+
+
 def test_certificate_rules_and_dashboard_are_complete() -> None:
     resources = render_preset("all")
     names = {

@@ -317,7 +317,7 @@ def test_invalid_provider_commands_leave_the_rule_unchanged(platform, other_issu
     issuer = platform.issuer
     before = platform.allow()
     for arguments, sentence in [
-        (("operator", "provider", "allow", issuer.url), "give the provider's CA with --ca-file"),
+        (("operator", "provider", "allow", issuer.url, "--reset", "ca-file"), "give the provider's CA with --ca-file"),
         (platform.allow_arguments("--ca-file", other_issuer.ca_file), "certificate is not trusted"),
         (platform.allow_arguments("--ca-file", issuer.secret_file), "holds no PEM certificates"),
         (platform.allow_arguments("--allow-host", other_issuer.url), "--allow-host takes HOST or HOST:PORT"),

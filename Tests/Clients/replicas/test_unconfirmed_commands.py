@@ -48,6 +48,8 @@ INTENDED = {
     "ScheduleSnapshotsRequest": "operator snapshot schedule",
     "SetAccountDisabledRequest": "operator account disable",
     "SetProviderKeysRequest": "access provider-keys <file>",
+    "UpdateProviderRequest": "operator provider allow",
+    "UpdateSignInRequest": "sign-in enable",
 }
 # The states in which only the standby runs.
 PRIMARY_DOWN = ("name-moved", "promoted")

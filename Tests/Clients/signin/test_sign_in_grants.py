@@ -97,7 +97,7 @@ def test_groups_verified_email_and_mfa_determine_the_offered_roles(first_node, p
         ({"email": f"ann@sub.{domain}"}, set()),
     ]:
         assert set(offered_roles(first_node, provider, new_person(provider, **claims)[0])) == roles, claims
-    assert "second factor" in refusal(administer(first_node, "grant", "--group", group, "--role", by_factor))
+    assert "with a second factor" in administer(first_node, "grant", "--group", group, "--role", by_factor).stdout
     for claims in ({"groups": [{"name": "contractors"}]}, {"_claim_names": {"groups": "src1"}}):
         with pytest.raises(Refused, match="as a list of names"):
             sign_in(first_node, provider, new_person(provider, email=f"ann@{domain}", **claims)[0], by_email)

@@ -84,6 +84,7 @@ VALUES = {
 ALWAYS = {
     *"<region> <secret> <keys> --listen --peer-listen --ops-listen --ca-file --client-secret-file".split(),
     *"--credentials-file --identity-file".split(),
+    *(f"sign-in enable {option}" for option in ("--issuer", "--client-id", "--public-url")),
     "apply <file>",
     "operator account create <id>",
     "operator seal add file --name",
@@ -96,7 +97,7 @@ LEFT_OUT = {
     *"--yes --accept-data-loss --dry-run --plan --help --version --format --data-dir".split(),
     *"""<address> <arguments> --access-key-id --action --allow-host --as --at --ca-bundle --ca-path --context --count
     --days --every --groups-claim --helper --keep --keys-url --kms-key --limit --mfa-acr --mfa-amr --name --name-claim
-    --no-wait --principal --public-client --request-id --resource --scope --seal --seal-key-file --secrets-dir
+    --no-wait --principal --public-client --request-id --reset --resource --scope --seal --seal-key-file --secrets-dir
     --session-limit --share-file --shares --since --snapshot-directory --snapshot-url --strict --threshold --tls-names
     --token-file --until --userinfo --valid-for""".split(),
     "apply --export",

@@ -50,7 +50,7 @@ class Refused(Exception):
 
 
 def enable(node: Node, provider: Provider, *more: object, public_url: str | None = None) -> None:
-    """An option in `more` replaces the provider's."""
+    """Sets all terms. An option in `more` replaces the provider's."""
     defaults = {
         "--issuer": provider.url,
         "--client-id": provider.client_id,
@@ -60,7 +60,7 @@ def enable(node: Node, provider: Provider, *more: object, public_url: str | None
     if "--public-client" not in more:
         defaults["--client-secret-file"] = provider.secret_file
     options = [word for name, value in defaults.items() if name not in more for word in (name, value)]
-    done = conclave("sign-in", "enable", "--data-dir", node.data, *options, *more)
+    done = conclave("sign-in", "enable", "--data-dir", node.data, "--reset", "all", *options, *more)
     assert done.returncode == 0, done.stderr
 
 

@@ -20,7 +20,7 @@ Sources/Capabilities/Kubernetes/ChartPlan.swift reads it. Takes the context and 
 {{- with .Values.seal.kms }}kms-{{ list .endpoint .region .keyId (empty .caConfigMap) | toJson | sha256sum | trunc 8 }}{{ end }}
 {{- end }}
 
-{{/* As YAML. */}}
+{{/* As YAML. With --reset=all, a setting that has left the values ends. */}}
 {{- define "conclave.steps" -}}
 - name: pods
   commands:
@@ -31,7 +31,8 @@ Sources/Capabilities/Kubernetes/ChartPlan.swift reads it. Takes the context and 
       - --keys-url=https://kubernetes.default.svc/openid/v1/jwks
       - --ca-file=/run/conclave/kubernetes/ca.crt
       - --token-file=/run/conclave/kubernetes/token
-    - [cluster, pods, trust]
+      - --reset=all
+    - [cluster, pods, trust, --reset=all]
   files: [/run/conclave/kubernetes/ca.crt]
 {{- with .Values.seal.kms }}
 {{- if .keyId }}
@@ -82,6 +83,7 @@ This step records that the chart has switched shipping off, and only then switch
   commands:
     - - sign-in
       - enable
+      - --reset=all
       - {{ print "--issuer=" .issuer | toJson }}
       - {{ print "--client-id=" .clientId | toJson }}
       - {{ print "--public-url=" .publicUrl | toJson }}

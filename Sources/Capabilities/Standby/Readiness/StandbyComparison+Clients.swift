@@ -75,8 +75,7 @@ extension StandbyComparison {
             warning(
                 .signInURLDiffers, fixIn: standby,
                 "People sign in to \(primary.region) at \(needed), but \(standby.region) would send them on to \(present).",
-                "Run 'conclave sign-in enable' again with all its options, so that both regions have the name that moves "
-                    + "as --public-url.")
+                "Run 'conclave sign-in enable --public-url URL', so that both regions have the name that moves.")
         ]
     }
 
