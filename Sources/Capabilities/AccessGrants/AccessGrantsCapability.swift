@@ -6,7 +6,7 @@ package import State
 /// Gives and ends rights to secrets, and the keys of applications. IAM's state holds both.
 package struct AccessGrantsCapability: SimpleCapability {
     package static var stateDescription: StateDescription { .none }
-    package static var services: [Service] { [.accessGrants, .policyGrants] }
+    package static var services: [Service] { [.accessGrants, .policyGrants, .grantPolicies] }
     package static var auditActions: [any DocumentedAuditAction] { [] }
     package static var findingCodes: [any FindingCode] { [] }
     package static var limits: [LimitSection] { AccessGrantsLimits.sections }

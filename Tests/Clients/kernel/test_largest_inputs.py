@@ -38,6 +38,11 @@ CONCLAVE_INPUTS = {
         "User": text(128),
         "PasswordSettings": {"EXCLUDE_CHARACTERS": text(256)},
     },
+    "DescribeFunctionRole": lambda stock: {
+        "FunctionName": "a" * 64,
+        **dict.fromkeys(("Rotating", "Reading"), [f"{number:0512}" for number in range(100)]),
+    },
+    "DescribeGrantPolicy": lambda stock: {"Right": "write", "Pattern": "*?" * 256},
     "ListRotations": lambda stock: {},
     "ListRunners": lambda stock: {},
     "DescribeRotationSchedule": lambda stock: {

@@ -18,7 +18,8 @@ struct ShippedServicesTests {
             deciding == [
                 "conclave:ApproveAccessRequest", "conclave:CompareSecretAccess", "conclave:CreateAccessRequest",
                 "conclave:DenyAccessRequest",
-                "conclave:DescribeOwnAccess", "conclave:EditPolicyGrant",
+                "conclave:DescribeFunctionRole", "conclave:DescribeGrantPolicy", "conclave:DescribeOwnAccess",
+                "conclave:EditPolicyGrant",
                 "conclave:EndAccessRequest", "conclave:EndConsoleSession",
                 "conclave:ListAccessRequests",
                 "conclave:ListMissingRights", "conclave:ListRequestableAccess", "conclave:ListRequestableNames",

@@ -2,6 +2,7 @@ internal import AWSClient
 internal import CommandLine
 internal import Encodings
 internal import IAM
+internal import Operator
 
 /// Creates and deletes the role of a ``RepositoryTrust`` through IAM's API, with the caller's own permissions. Every
 /// step is safe to repeat.
@@ -11,6 +12,8 @@ struct RepositoryRole {
         let trust: RepositoryTrust
         /// Nil if the role does not exist.
         let existing: RepositoryTrust?
+        /// The trust policy that ``existing`` was read from.
+        var storedPolicy = ""
     }
 
     /// Why a role outlasts a revocation.
@@ -49,32 +52,38 @@ struct RepositoryRole {
                 "\(trust.label) is pinned to the ID \(pinned), not \(requested); "
                     + "if the repository was created anew, revoke its grants first")
         }
-        return Plan(trust: existing.repositoryID == nil || unpins ? trust : existing, existing: existing)
+        return Plan(
+            trust: existing.repositoryID == nil || unpins ? trust : existing, existing: existing,
+            storedPolicy: Self.trustPolicy(of: role))
     }
 
     /// Creates the provider and the role, without rights, and pins the repository's ID.
     ///
     /// - Returns: The trust as stored, and a sentence for each change.
     func create() async throws -> (trust: RepositoryTrust, changes: [String]) {
-        var plan = try await plan()
+        let first = try await plan()
         var changes = try await createProvider()
-        let policy = plan.trust.policy(partition: partition, account: account)
-        if plan.existing == nil {
+        if first.existing == nil {
+            let policy = first.trust.policy(partition: partition, account: account)
             try await client.iam(
                 "CreateRole", ["RoleName": trust.roleName, "AssumeRolePolicyDocument": policy], isIdempotent: true,
                 ignoring: "EntityAlreadyExists")
             changes.append("Created the role \(trust.roleName).")
-            // Somebody else may have created it first.
-            plan = try await self.plan()
+        } else if first.trust == first.existing {
+            return (first.trust, changes)
         }
-        if plan.trust.repositoryID != plan.existing?.repositoryID {
-            try await client.iam(
-                "UpdateAssumeRolePolicy", ["RoleName": trust.roleName, "PolicyDocument": policy], isIdempotent: true)
-            changes.append(
+        return try await client.editingPolicy {
+            // Somebody else may have created or changed the role meanwhile.
+            let plan = try await plan()
+            guard plan.trust.repositoryID != plan.existing?.repositoryID else { return (plan.trust, changes) }
+            try await client.replaceTrustPolicy(
+                plan.storedPolicy, with: plan.trust.policy(partition: partition, account: account),
+                ofRole: trust.roleName)
+            let change =
                 plan.trust.repositoryID.map { "Pinned the repository's ID \($0)." }
-                    ?? "Removed the repository's ID from all grants to these jobs.")
+                ?? "Removed the repository's ID from all grants to these jobs."
+            return (plan.trust, changes + [change])
         }
-        return (plan.trust, changes)
     }
 
     /// Deletes the role, which ends its sessions. Keeps one that has policies, a boundary or an edited trust policy.
@@ -104,11 +113,14 @@ struct RepositoryRole {
         return answer.text("Arn") == nil ? nil : answer
     }
 
+    private static func trustPolicy(of role: XMLAnswer) -> String {
+        String(decoding: role.text("AssumeRolePolicyDocument")?.percentDecoded ?? [], as: UTF8.self)
+    }
+
     /// Returns nil unless the role has the requested trust, with any ID or none.
     private func storedTrust(of role: XMLAnswer) -> RepositoryTrust? {
-        let policy = String(decoding: role.text("AssumeRolePolicyDocument")?.percentDecoded ?? [], as: UTF8.self)
         let stored = RepositoryTrust(
-            roleName: trust.roleName, trustPolicy: policy, partition: partition, account: account)
+            roleName: trust.roleName, trustPolicy: Self.trustPolicy(of: role), partition: partition, account: account)
         var expected = trust
         expected.repositoryID = stored?.repositoryID
         return role.text("Arn") == arn && stored == expected ? stored : nil

@@ -11,7 +11,7 @@ extension Service {
         name: "conclave", format: .json(targetPrefix: "Conclave."),
         operations: [
             ListRotations.self, DescribeRotation.self, RetryRotation.self, AbandonRotation.self, TestRotation.self,
-            DescribeRotationSchedule.self, PlanRotation.self,
+            DescribeRotationSchedule.self, PlanRotation.self, DescribeFunctionRole.self,
             ListRunners.self, ReceiveInvocations.self, GetFunctionCode.self, CompleteInvocation.self,
         ],
         writeMode: .afterBarrier,
@@ -20,6 +20,7 @@ extension Service {
         secretMembers: Shapes.secretMembers,
         requiredComponents: secretComponents + [FunctionSessions.self, RunnerRegistry.self]
     ).servingFailover(except: [
-        ListRunners.self, ReceiveInvocations.self, GetFunctionCode.self, CompleteInvocation.self,
+        DescribeFunctionRole.self, ListRunners.self, ReceiveInvocations.self, GetFunctionCode.self,
+        CompleteInvocation.self,
     ])
 }

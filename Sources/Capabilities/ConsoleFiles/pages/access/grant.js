@@ -8,7 +8,7 @@ import { field, input, select, suggestions } from "../ui/forms.js";
 import { quiet } from "../ui/layout.js";
 import { putPolicyGrant } from "./grant-iam.js";
 import { grantToPeople, termsEditor } from "./grant-people.js";
-import { grantDocument, PATTERN_HINT } from "./grant-policy.js";
+import { grantPolicy, PATTERN_HINT } from "./grant-policy.js";
 import { lateSuggestions, listAll } from "./names.js";
 import { policyView } from "./policy-editor.js";
 import { asPattern, RIGHTS } from "./terms.js";
@@ -55,10 +55,18 @@ function askForGrant(title, holder, patterns, old) {
     patternField.hidden = pattern.disabled = ACCOUNT_RIGHTS.includes(access.value);
     fill(patternField.lastChild, PATTERN_HINT, " For parameters, write ssm:/prod/shop/*.");
     policy.hidden = isForPeople || pattern.value.startsWith("ssm:");
+    drawPreview();
+  }
+
+  /** New input detaches the element, so a late answer cannot show the policy of another pattern. */
+  async function drawPreview() {
+    const place = h("div");
+    fill(preview, place);
+    if (!policy.open || policy.hidden) return;
     try {
-      fill(preview, policyView(grantDocument(access.value, asPattern(pattern.value))));
+      fill(place, policyView((await grantPolicy(access.value, asPattern(pattern.value))).PolicyDocument));
     } catch (error) {
-      fill(preview, quiet(error.message));
+      fill(place, quiet(error.message));
     }
   }
 
@@ -71,6 +79,7 @@ function askForGrant(title, holder, patterns, old) {
   }
 
   access.onchange = pattern.oninput = draw;
+  policy.ontoggle = drawPreview;
   holder.element?.addEventListener("change", draw);
   draw();
   const accessField = field("Access", access, "A writer can also create and delete these secrets, but cannot change who may read them. An auditor sees the audit trail, all names and who has access, but no value.");

@@ -44,10 +44,9 @@ export async function identityPage(kind, name) {
 
 function trustCard(role) {
   const { RoleName, Arn } = role;
-  const textOf = ({ AssumeRolePolicyDocument }) => decodeURIComponent(AssumeRolePolicyDocument);
-  const reload = async () => textOf((await iam("GetRole", { RoleName })).Role);
-  const save = (PolicyDocument) => iam("UpdateAssumeRolePolicy", { RoleName, PolicyDocument });
-  return documentCard("Trust policy", textOf(role), save, { use: "trust", reload, needs: ["iam:UpdateAssumeRolePolicy", Arn] });
+  const save = (PolicyDocument, members) => iam("UpdateAssumeRolePolicy", { RoleName, PolicyDocument, ...members });
+  const text = decodeURIComponent(role.AssumeRolePolicyDocument);
+  return documentCard("Trust policy", text, save, { use: "trust", needs: ["iam:UpdateAssumeRolePolicy", Arn] });
 }
 
 async function groupsCard(UserName, groups) {

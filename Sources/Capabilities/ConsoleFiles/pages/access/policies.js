@@ -10,7 +10,7 @@ import { address, card, heading, inPages, link, rowActions, table, time } from "
 import { attempt, problem } from "../ui/problem.js";
 import { grantHolderButton } from "./grant.js";
 import { identityLink, listAll, mapInTurns, policyLink } from "./names.js";
-import { documentCard, editDocument, managedText, required } from "./policy-card.js";
+import { documentCard, editDocument, ifUnchanged, managedText, required } from "./policy-card.js";
 import { policyEditor, policyView } from "./policy-editor.js";
 import { summary } from "./policy-summary.js";
 
@@ -57,8 +57,8 @@ function actions(policy) {
   const remove = (verb, members) =>
     removal(verb, PolicyName, "What it allows or denies ends at once.", () => onPolicy(holder, verb, members), { needs: rightTo(holder, verb) });
   if (PolicyArn) return remove("Detach", { PolicyArn });
-  const save = (PolicyDocument) => onPolicy(holder, "Put", { PolicyName, PolicyDocument });
-  const editing = { use: "identity", reload: () => textOf(policy), needs: rightTo(holder, "Put") };
+  const save = (PolicyDocument, members) => onPolicy(holder, "Put", { PolicyName, PolicyDocument, ...members });
+  const editing = { use: "identity", needs: rightTo(holder, "Put") };
   async function open() {
     const text = await textOf(policy);
     if (await missingRight(editing.needs)) tell(PolicyName, policyView(text));
@@ -113,7 +113,7 @@ function write(holder) {
     // IAM would silently overwrite an inline policy of the same name.
     const taken = (await inlineNames(holder)).find((each) => each.toLowerCase() === PolicyName.toLowerCase());
     if (taken) throw new Error(`${holder.name} has a policy ${taken} already. Choose another name, or open that policy.`);
-    await onPolicy(holder, "Put", { PolicyName, PolicyDocument });
+    await onPolicy(holder, "Put", { PolicyName, PolicyDocument, ...(await ifUnchanged()) });
   }
   ask({ title: "Write a policy", content: [field("Name", name), editor.element], change: () => editor.send(put), done: "The policy is saved." });
 }
@@ -128,8 +128,8 @@ async function requireRoom(PolicyArn) {
 export async function managedPolicyPage(PolicyArn) {
   const [name, isOwn] = [PolicyArn.split("/").at(-1), accountOf(PolicyArn) !== "aws"];
   const text = await managedText(PolicyArn);
-  const save = (PolicyDocument) => iam("CreatePolicyVersion", { PolicyArn, PolicyDocument, SetAsDefault: true });
-  const editing = { use: "identity", reload: () => managedText(PolicyArn), needs: ["iam:CreatePolicyVersion", PolicyArn] };
+  const save = (PolicyDocument, members) => iam("CreatePolicyVersion", { PolicyArn, PolicyDocument, SetAsDefault: true, ...members });
+  const editing = { use: "identity", needs: ["iam:CreatePolicyVersion", PolicyArn] };
   const consequence = "This cannot be undone. Detach it from everybody and delete its older versions first.";
   const removing = { needs: ["iam:DeletePolicy", PolicyArn], next: () => address("access", "policies") };
   const remove = isOwn && removal("Delete", name, consequence, () => iam("DeletePolicy", { PolicyArn }), removing);

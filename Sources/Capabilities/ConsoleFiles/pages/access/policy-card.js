@@ -1,6 +1,7 @@
 // The card that shows a policy, and the dialog that edits it. IAM returns policy documents percent-encoded.
 
 import { iam } from "../api/services.js";
+import { hash } from "../api/signature.js";
 import { ask, button } from "../ui/actions.js";
 import { card } from "../ui/layout.js";
 import { policyEditor, policyView } from "./policy-editor.js";
@@ -16,21 +17,15 @@ export function required(text) {
 }
 
 /**
- * Throws if the policy has changed since it was shown. Saving replaces the whole policy, so it would discard concurrent
- * changes.
+ * Returns the request member that makes the node refuse a write unless the policy still has this text. Saving replaces
+ * the whole policy, so it would otherwise discard concurrent changes. A missing policy has no text.
  */
-export function requireSame(shown, current) {
-  if (shown !== current) throw new Error("Somebody has changed this policy since you opened it. Copy your text, reload the page, and edit again.");
-}
+export const ifUnchanged = async (text = "") => ({ ExpectedPolicyHash: await hash(text) });
 
-/** Opens the dialog that edits a policy. `reload` returns the currently stored text. */
-export function editDocument(title, text, save, { use, reload, needs }) {
+/** Opens the dialog that edits a policy. `save` receives the new text, and members to add to its request. */
+export function editDocument(title, text, save, { use, needs }) {
   const editor = policyEditor("Policy", text, { use });
-  async function change(typed) {
-    required(typed);
-    requireSame(text, await reload());
-    await save(typed);
-  }
+  const change = async (typed) => save(required(typed), await ifUnchanged(text));
   ask({ title, content: editor.element, change: () => editor.send(change), done: "The policy is saved.", needs });
 }
 

@@ -3,7 +3,7 @@
 
 import { ownARN } from "../api/session.js";
 import { conclave } from "../api/services.js";
-import { grantStatements, PATTERN_HINT, secretsARN } from "./grant-policy.js";
+import { grantPolicy, PATTERN_HINT } from "./grant-policy.js";
 import { listAll, principalARNs } from "./names.js";
 
 const WITH_TOKEN = "sts:AssumeRoleWithWebIdentity";
@@ -42,6 +42,8 @@ function withToken(url, subject) {
   return [{ Effect: "Allow", Principal: provider(issuer), Action: WITH_TOKEN, Condition }];
 }
 
+const grantStatements = async (right, pattern) => JSON.parse((await grantPolicy(right, pattern)).PolicyDocument).Statement;
+
 function readParameters(path) {
   const arn = ownARN("ssm", "*", `parameter${path.replace(/\/$/, "")}`);
   return [{ Effect: "Allow", Action: ["ssm:GetParameter", "ssm:GetParameters", "ssm:GetParametersByPath"], Resource: [arn, `${arn}/*`] }];
@@ -67,7 +69,7 @@ const identity = [
   {
     title: "Deny all access to secrets",
     fields: [PATTERN],
-    build: (pattern) => [{ Effect: "Deny", Action: "secretsmanager:*", Resource: secretsARN(pattern) }],
+    build: async (pattern) => [{ Effect: "Deny", Action: "secretsmanager:*", Resource: (await grantPolicy("read", pattern)).ResourceArn }],
   },
 ];
 

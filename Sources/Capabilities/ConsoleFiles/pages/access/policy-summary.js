@@ -24,8 +24,8 @@ function sentence({ Effect, Action, NotAction, Resource, NotResource, Condition 
  * Summarizes an identity policy. Deny statements come first, so truncation never hides one while showing an Allow that
  * it overrides.
  */
-export function summary(text) {
-  const grant = grantIn(text);
+export async function summary(text) {
+  const grant = await grantIn(text);
   if (grant) return `${grant.access === "read" ? "Read" : "Read and write"} ${grant.pattern}`;
   const statements = [JSON.parse(text).Statement].flat().sort((one, other) => (other.Effect === "Deny") - (one.Effect === "Deny"));
   const rest = statements.length - SHOWN_MAX;

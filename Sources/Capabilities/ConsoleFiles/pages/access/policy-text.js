@@ -1,7 +1,8 @@
 // Works on policy text: appends statements, and finds the line that a node's error message refers to.
 
-import { VERSION } from "./grant-policy.js";
 import { indented, lineAt, memberOf, parse } from "./json.js";
+
+const VERSION = "2012-10-17";
 
 /** Pretty-prints a policy that was stored as a single line. Returns other text unchanged. */
 export function readable(text) {

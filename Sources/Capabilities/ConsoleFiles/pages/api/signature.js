@@ -2,7 +2,7 @@
 
 export const bytes = (text) => new TextEncoder().encode(text);
 const hex = (buffer) => Array.from(new Uint8Array(buffer), (byte) => byte.toString(16).padStart(2, "0")).join("");
-const hash = async (text) => hex(await crypto.subtle.digest("SHA-256", bytes(text)));
+export const hash = async (text) => hex(await crypto.subtle.digest("SHA-256", bytes(text)));
 const hmac = (key, text) => crypto.subtle.sign("HMAC", key, bytes(text));
 const hmacKey = (raw) => crypto.subtle.importKey("raw", raw, { name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
 

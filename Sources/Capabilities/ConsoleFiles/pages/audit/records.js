@@ -1,5 +1,6 @@
 // Parses and renders audit records, for all pages.
 
+import { grantIn } from "../access/grant-policy.js";
 import { parseARN } from "../api/arn.js";
 import { cloudTrail } from "../api/services.js";
 import { ownAccount } from "../api/session.js";
@@ -9,16 +10,18 @@ import { badge, link } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
 
 /**
- * Parses a CloudTrail event, and adds `secrets` (names) and `outcome` ("ok", "denied", "partly denied", "failed" or an
- * error code).
+ * Parses a CloudTrail event, and adds `secrets` (names), `outcome` ("ok", "denied", "partly denied", "failed" or an
+ * error code), and the `grant` that its policy amounts to, if any.
  */
-export function recordOf(json, { secrets, outcome } = {}) {
+export async function recordOf(json, { secrets, outcome } = {}) {
   const record = JSON.parse(json);
   secrets ??= record.resources.flatMap(({ ARN }) => ARN.match(/:secret:(.+?)(-[A-Za-z0-9]{6})?$/)?.[1] ?? []);
   outcome ??= record.errorCode ?? (record.errorMessage || record.userIdentity.type === "Unknown" ? "failed" : "ok");
   if (outcome === "AccessDenied") outcome = "denied";
   if (outcome === "ok" && record.additionalEventData.denied) outcome = "partly denied";
-  return { ...record, secrets, outcome };
+  const { right, policyDocument } = record.requestParameters ?? {};
+  const grant = !right && typeof policyDocument === "string" ? await grantIn(policyDocument) : undefined;
+  return { ...record, secrets, outcome, grant };
 }
 
 export const isRefusal = ({ outcome }) => outcome.endsWith("denied");
@@ -28,7 +31,7 @@ export async function lookUp(AttributeKey, AttributeValue, members, hidesLookups
   const page = await cloudTrail("LookupEvents", { LookupAttributes: [{ AttributeKey, AttributeValue }], ...members });
   const events = page.Events.filter((event) => !(hidesLookups && event.ConsoleLookup));
   return {
-    records: events.map((event) => recordOf(event.CloudTrailEvent)),
+    records: await Promise.all(events.map((event) => recordOf(event.CloudTrailEvent))),
     hidden: page.Events.length - events.length,
     gaps: [
       ...(page.MissingNodes ?? []).map((node) => `Records of node ${node} may be missing.`),

@@ -39,7 +39,7 @@ export function searchBy({ secret, secrets, ...others }) {
     const page = await inTurn(() => conclave("SearchAuditRecords", { ...filters, ...more, limit, next_token: token }));
     return {
       ...page,
-      records: page.records.map((found) => recordOf(found.cloud_trail_event, found)),
+      records: await Promise.all(page.records.map((found) => recordOf(found.cloud_trail_event, found))),
       hidden: page.hidden ?? 0,
       gaps: [
         ...page.gaps.notes,

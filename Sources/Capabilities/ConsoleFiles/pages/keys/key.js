@@ -52,9 +52,9 @@ export async function keyPage(id, aliases) {
     ARN: h("code", key.Arn),
   });
   const policy = await attempt(async () => {
-    const reload = async () => (await call("GetKeyPolicy", { PolicyName: "default" })).Policy;
-    const save = (text) => call("PutKeyPolicy", { PolicyName: "default", Policy: text });
-    return documentCard("Key policy", await reload(), isOwn && save, { reload, ...needing(key, "PutKeyPolicy") });
+    const { Policy } = await call("GetKeyPolicy", { PolicyName: "default" });
+    const save = (text, members) => call("PutKeyPolicy", { PolicyName: "default", Policy: text, ...members });
+    return documentCard("Key policy", Policy, isOwn && save, needing(key, "PutKeyPolicy"));
   });
   return [
     heading(key.name, { above: link("All keys", "keys"), below: key.Description }),

@@ -1,7 +1,7 @@
 // The permissions tab: who has access to a secret, and its resource policy.
 
 import { grantSecretButton } from "../access/grant.js";
-import { requireSame } from "../access/policy-card.js";
+import { ifUnchanged } from "../access/policy-card.js";
 import { policyEditor, policyView } from "../access/policy-editor.js";
 import { simulatorCard } from "../access/simulator.js";
 import { whoCan } from "../access/who-can.js";
@@ -20,7 +20,10 @@ export async function validate(ResourcePolicy, SecretId) {
   if (!answer.PolicyValidationPassed) throw new Error(answer.ValidationErrors.map((error) => error.ErrorMessage).join(" "));
 }
 
-export const putPolicy = (SecretId, ResourcePolicy) => secrets("PutResourcePolicy", { SecretId, ResourcePolicy, BlockPublicPolicy: true });
+/** Replaces the policy `old`, which is undefined for a secret without one. */
+export async function putPolicy(SecretId, ResourcePolicy, old) {
+  return secrets("PutResourcePolicy", { SecretId, ResourcePolicy, BlockPublicPolicy: true, ...(await ifUnchanged(old)) });
+}
 
 /**
  * If the caller may not describe the secret, only its ID from the URL is known, and only the resource policy is shown.
@@ -38,8 +41,7 @@ export async function permissionsTab(secret) {
 
 async function policyCards(secret) {
   const SecretId = secret.ARN;
-  const load = async () => (await secrets("GetResourcePolicy", { SecretId })).ResourcePolicy;
-  const stored = await load();
+  const stored = (await secrets("GetResourcePolicy", { SecretId })).ResourcePolicy;
   const hint = "Optional. It applies in addition to the policies of users and roles. Save an empty text to remove it.";
   const editor = policyEditor("Policy", stored, { use: "resource", hint });
   const verdict = h(".stack", { role: "status" });
@@ -63,8 +65,7 @@ async function policyCards(secret) {
 
   async function save(policy) {
     if (policy) await ifAllowed(validate(policy, SecretId));
-    requireSame(stored, await load());
-    await (policy ? putPolicy(SecretId, policy) : secrets("DeleteResourcePolicy", { SecretId }));
+    await (policy ? putPolicy(SecretId, policy, stored) : secrets("DeleteResourcePolicy", { SecretId, ...(await ifUnchanged(stored)) }));
     changed(policy ? "The policy is saved." : "The policy is removed.");
   }
 

@@ -27,6 +27,8 @@ export const conclave = {
   DenyAccessRequest: "denied {request}",
   DescribeBackups: "viewed the state of the backups",
   DescribeCluster: "viewed the cluster's nodes and regions",
+  DescribeFunctionRole: "previewed the role of a function",
+  DescribeGrantPolicy: "previewed the policy of a grant",
   DescribeOwnAccess: "viewed their own teams and grants",
   DescribePerson: "looked up the access of {person:person}",
   DescribeRotation: "viewed the rotation of {secret}",

@@ -1,6 +1,5 @@
 // What an audit record tells about its call, for the conditions and placeholders of phrases.
 
-import { grantIn } from "../../access/grant-policy.js";
 import { resourceCount } from "../records.js";
 
 /**
@@ -8,6 +7,7 @@ import { resourceCount } from "../records.js";
  * @property {string} outcome
  * @property {boolean} readOnly
  * @property {boolean} [takesBack] Set by a list whose older records show that the version was current before.
+ * @property {{ access: string, pattern: string }} [grant] Set if the call wrote exactly a grant's policy.
  * @property {string[]} secrets
  * @property {{ ARN: string, type: string, accountId: string }[]} resources
  * @property {Record<string, any> | null} requestParameters
@@ -22,9 +22,8 @@ import { resourceCount } from "../records.js";
  * @returns {Record<string, any>}
  */
 export function factsOf(record) {
-  const { outcome, readOnly, requestParameters, responseElements, additionalEventData } = record;
+  const { outcome, readOnly, grant, requestParameters, responseElements, additionalEventData } = record;
   const given = { ...requestParameters, ...additionalEventData };
-  const grant = !given.right && typeof given.policyDocument === "string" && grantIn(given.policyDocument);
   const { versionStages, versionStage, moveToVersionId: to, removeFromVersionId: from } = given;
   const isAnswered = outcome === "ok" || outcome === "partly denied";
   const valueCount = given.versionsRead?.length ?? 0;
