@@ -3,7 +3,7 @@ internal import Glibc
 /// Finds Conclave's tokens in text, and cuts off their secrets: application, join, region and setup tokens, and shares.
 ///
 /// It also recognizes a token that is cut short, changed in case, or escaped for a URL or for JSON. JSON stays valid.
-/// The console has the same rule in `token-text.js`.
+/// The console has the same rule in `ui/layout.js`.
 package enum TokenText {
     /// The part of every version's application tokens that comes before the version number.
     package static let appMarker = "conclave-app-v"
@@ -74,7 +74,7 @@ private struct TokenScanner {
             start = position
             for _ in 0..<4 { guard skip("-"), skip(while: \.isASCIIAlphanumeric) == 4 else { return nil } }
         }
-        repeat { _ = skip(while: { Self.isBase64($0) || Self.isBase64URL($0) }) } while skipInnerDot()
+        repeat { _ = skip(while: Self.isTokenCharacter) } while skipInnerDot()
         return start..<position
     }
 
@@ -105,7 +105,7 @@ private struct TokenScanner {
     /// Leaves a dot that ends a sentence.
     private mutating func skipInnerDot() -> Bool {
         var ahead = self
-        guard ahead.skip("."), ahead.skip(atMost: 1, while: Self.isBase64URL) == 1 else { return false }
+        guard ahead.skip("."), ahead.skip(atMost: 1, while: Self.isTokenCharacter) == 1 else { return false }
         self = ahead
         return true
     }
@@ -144,6 +144,7 @@ private struct TokenScanner {
         return high << 4 | low
     }
 
+    private static func isTokenCharacter(_ byte: UInt8) -> Bool { isBase64(byte) || isBase64URL(byte) }
     private static func isBase64(_ byte: UInt8) -> Bool { byte.isASCIIAlphanumeric || byte == 0x2B || byte == 0x2F }
     private static func isBase64URL(_ byte: UInt8) -> Bool { byte.isASCIIAlphanumeric || byte == 0x2D || byte == 0x5F }
 }
