@@ -223,7 +223,7 @@ def test_lists_and_locked_cells_offer_a_request(window, node, provider, sm, team
 
 
 @LONG
-def test_a_grant_names_its_approvers_and_shows_its_warning(window, node, provider, team):
+def test_a_grant_names_its_approvers_and_is_not_bypassed_unasked(window, node, provider, team):
     console = sign_in_as_root(window().load("access"))
     start_grant(console, "Team", team.name, team.secret)
     console.tick("Only on request")
@@ -242,5 +242,13 @@ def test_a_grant_names_its_approvers_and_shows_its_warning(window, node, provide
 
     start_grant(console, "Team", team.name, f"{team.name}/*")
     console.press("Grant")
+    console.assert_text("Nothing was changed, since an approval could be bypassed")
+    console.choose("The grant lasts", "8 hours")
+    console.press("Grant")
+    console.assert_text("This grant needs consent", f"read on {team.secret} to the team {team.name}")
+    console.press("Continue anyway")
     expect(console.row("On request").filter(has_text=team.secret)).to_contain_text("Warning")
     check_accessibility(console, "grant-warning")
+    start_grant(console, "Team", team.name, f"{team.name}/*")
+    console.press("Grant")
+    console.assert_text("with other terms. Edit that one.")

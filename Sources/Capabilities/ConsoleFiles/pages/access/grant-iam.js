@@ -1,9 +1,9 @@
 // Gives, removes and replaces the grants to roles, users and groups, through the editor that `conclave access` uses.
 
 import { all, conclave, iam } from "../api/services.js";
-import { matchesNothing } from "./grant-people.js";
+import { bypassNotes, matchesNothing, storeGrant } from "./grant-people.js";
 
-/** Returns the warnings about the approvals that people can bypass by signing in to the role. */
+/** Returns the warnings about the approvals that people may be able to bypass by signing in to the role. */
 async function bypassWarnings(role) {
   const grants = await all(conclave, "ListAccessGrants", "Grants").catch(() => []);
   const bypasses = grants.flatMap(({ BypassingRoles = [] }) => BypassingRoles);
@@ -11,14 +11,14 @@ async function bypassWarnings(role) {
 }
 
 /** Stores a grant, in place of the listed grant `old` if given. Returns the sentences that the caller should read. */
-export async function putPolicyGrant(kind, name, { Right, Pattern }, old) {
+export async function putPolicyGrant(kind, name, { Right, Pattern }, old, doubts) {
   if (old?.Kind === "repository" && Pattern.includes("${")) {
     throw new Error("A grant to a repository takes no policy variable. Name the folder.");
   }
   const members = { [`${kind}Name`]: name, Right, Pattern, RemovePolicyName: old?.PolicyName };
-  const { Warnings } = await conclave("EditPolicyGrant", members);
+  const answer = await storeGrant("EditPolicyGrant", members, doubts);
   const [isUnused, bypasses] = await Promise.all([matchesNothing(Pattern), kind === "Role" ? bypassWarnings(name) : []]);
-  return [isUnused && `Nothing that you can see matches ${Pattern}.`, ...Warnings, ...bypasses];
+  return [...bypassNotes(answer), isUnused && `Nothing that you can see matches ${Pattern}.`, ...answer.Warnings, ...bypasses];
 }
 
 /** Returns a sentence for each policy that may still allow the same. */

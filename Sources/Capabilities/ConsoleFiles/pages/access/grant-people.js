@@ -61,13 +61,27 @@ export async function matchesNothing(pattern) {
   return first ? Prefix === name && ![first.Name, `/${first.Name}`].includes(name) : !found.NextToken;
 }
 
-/** Stores a grant, and returns the sentences that the caller should read about it. */
-export async function grantToPeople(members) {
-  const { Replaced, Warnings } = await conclave("PutAccessGrant", members);
+/**
+ * Calls an operation that stores a grant. If the grant needs consent to bypass an approval, the form names the approval,
+ * and the person can continue.
+ * @param {import("../ui/doubts.js").Doubts} doubts
+ */
+export async function storeGrant(operation, members, doubts) {
+  try {
+    return await conclave(operation, members);
+  } catch (error) {
+    if (error.code !== "ApprovalBypassException") throw error;
+    doubts.add(error.message.replace(/\.$/, ""), members.Pattern ?? "Everything");
+    doubts.refuse();
+    return conclave(operation, { ...members, AcceptBypass: true });
+  }
+}
+
+export const bypassNotes = ({ Bypasses = [] }) => Bypasses.map((sentence) => `Bypasses an approval: ${sentence}.`);
+
+/** Stores a grant, and returns the sentences that the caller should read about it. Only an edit changes a grant's terms. */
+export async function grantToPeople(members, doubts) {
+  const answer = await storeGrant("PutAccessGrant", { ...members, OnlyIfNew: members.ReplacesGrantId ? undefined : true }, doubts);
   const isUnused = members.Pattern && (await matchesNothing(members.Pattern));
-  return [
-    Replaced && !members.ReplacesGrantId && "This replaces the terms of the earlier grant.",
-    isUnused && `Nothing that you can see matches ${members.Pattern}.`,
-    ...Warnings,
-  ];
+  return [...bypassNotes(answer), isUnused && `Nothing that you can see matches ${members.Pattern}.`, ...answer.Warnings];
 }

@@ -70,11 +70,11 @@ function askForGrant(title, holder, patterns, old) {
     }
   }
 
-  async function change() {
+  async function change(doubts) {
     const [[kind, name], Right, text] = [holder.read(), access.value, asPattern(pattern.value)];
     let notes = [];
-    if (isPeople(kind)) notes = await grantToPeople({ [kind]: name, Right, Pattern: ACCOUNT_RIGHTS.includes(Right) ? undefined : text, ...terms.read(), ReplacesGrantId: old?.GrantId });
-    else notes = await putPolicyGrant(kind, name, { Right, Pattern: text }, old);
+    if (isPeople(kind)) notes = await grantToPeople({ [kind]: name, Right, Pattern: ACCOUNT_RIGHTS.includes(Right) ? undefined : text, ...terms.read(), ReplacesGrantId: old?.GrantId }, doubts);
+    else notes = await putPolicyGrant(kind, name, { Right, Pattern: text }, old, doubts);
     fill(done, [old ? "The grant is saved." : "Access is granted.", ...notes].filter(Boolean).join(" "));
   }
 
