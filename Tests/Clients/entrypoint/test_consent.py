@@ -33,8 +33,9 @@ IN_A_FAILOVER = {
     **dict.fromkeys(["region promote", "region rejoin", "region accounts replace"], LOSS),
     **dict.fromkeys(["region remove", "region accounts leave", "region standby remove", "region standby detach"], YES),
 }
-# These ask only after damage or a long history. The test that makes that state also runs them without consent.
+# These ask only in a state that takes several steps to make. The test that makes it also runs them without consent.
 ELSEWHERE = {
+    "access grant": (YES, "accessgrants/test_approval_bypass.py", "test_emergency_grant_needs_consent"),
     "audit repair": (LOSS, "audit/test_audit_copies.py", "test_damage_without_an_intact_copy_remains_until_accepted"),
     "cluster verify": (LOSS, "kernel/test_repair.py", "test_recurring_damage_keeps_the_node_out_until"),
     "region add": (YES, "replicas/test_replace_primary.py", "test_a_new_cluster_replaces_a_lost_primary"),
