@@ -14,6 +14,7 @@ export const conclave = {
   ApproveAccessRequest: "approved {request}",
   CheckStandby: "checked whether a standby region is ready",
   CompleteInvocation: "reported the result of a function",
+  CompareSecretAccess: "checked who would gain access by a copy",
   CreateAccessRequest: {
     pattern: "asked for {right}{duration}",
     right: "asked for {right}{duration}",
