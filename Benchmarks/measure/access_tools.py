@@ -114,7 +114,7 @@ def time_apply(count: int, node: Node, provider: ScriptedProvider) -> dict[str, 
         "apply": run("-", "--yes", text=text, rounds=1),
         "apply --dry-run": run("-", "--dry-run", text=text),
         "apply --export": run("--export"),
-        "apply --prune": run("-", "--yes", "--prune", text="{name: benchmark, grants: []}", rounds=1),
+        "apply, removing all": run("-", "--yes", text="{name: benchmark, grants: []}", rounds=1),
     }
 
 

@@ -32,7 +32,7 @@ extension GrantEditor {
 
     package func checkPin(of trust: RepositoryTrust) throws {
         guard let id = storedTrust(ofRole: trust.roleName)?.repositoryID, id != trust.repositoryID else { return }
-        throw CommandFailure("the repository is pinned; write 'repository-id: \(id)', or first prune all its grants")
+        throw CommandFailure("the repository is pinned; write 'repository-id: \(id)', or first remove all its grants")
     }
 
     /// Keeps a role that has other policies or a boundary. The provider stays, since other roles may trust it.
