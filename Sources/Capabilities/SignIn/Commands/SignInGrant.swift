@@ -47,7 +47,7 @@ extension SignInCommands {
             let (result, grant, policy) = try await client.editingPolicy { try await add(requested, by: client) }
             if dryRun { return FileHandles.print(policy + "\n") }
             let nextStepHint =
-                "The role is new, and has no rights yet: conclave access grant --role \(target.name) --read 'FOLDER/*'\n"
+                "The role is new, and has no policy yet: conclave access grant --role \(target.name) --read 'FOLDER/*'\n"
             try CommandReport(
                 result,
                 text:
