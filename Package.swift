@@ -201,7 +201,7 @@ let package = Package(
             module("RegionLinks", on: ["Replicas"], small),
             module("Standby", on: ["RegionLinks"], small),
             module("Recovery", on: ["Backups", "Standby"], unoptimized),
-            module("Regions", on: ["Audit", "Recovery"], unoptimized),
+            module("Regions", on: ["AccessRequests", "Audit", "Recovery"], unoptimized),
             module("SecretsManager", on: ["Replicas"]),
             module("ParameterStore", on: ["CPCRE2", "Secrets"]),
             module("Watch", on: ["Operator"], small),

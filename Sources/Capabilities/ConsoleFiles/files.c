@@ -54,6 +54,9 @@ static const ConsoleFile files[] = {
     {"access/names.js", (Text){
         #embed "pages/access/names.js" suffix(, 0)
     }},
+    {"access/other-regions.js", (Text){
+        #embed "pages/access/other-regions.js" suffix(, 0)
+    }},
     {"access/policies.js", (Text){
         #embed "pages/access/policies.js" suffix(, 0)
     }},

@@ -139,10 +139,11 @@ struct QueriedAction {
     /// Whether only callers with a long-term access key can perform the action.
     var needsLongTermKey: Bool { needsNoPermission || operation is GetFederationToken.Type }
     var needsNoPermission: Bool { operation is GetSessionToken.Type || operation is GetConsoleSession.Type }
-    /// Whether only an explicit Deny refuses the action, because its results are authorized secret by secret.
+    /// Whether only an explicit Deny refuses the action. Most of these authorize their results secret by secret.
     var isAllowedUnlessDenied: Bool {
         [
-            "conclave:CompareSecretAccess", "conclave:ListMissingRights", "conclave:SearchParameters",
+            "conclave:CompareSecretAccess", "conclave:ConfirmRevocation", "conclave:ListMissingRights",
+            "conclave:SearchParameters",
             "conclave:SearchSecrets", "conclave:WatchSecrets",
         ]
         .contains(action.name) || concernsAccessRequests

@@ -19,7 +19,7 @@ package struct ReplicasCapability: Capability {
     package static var stateDescription: StateDescription {
         ReplicasState.description(adding: StandbyRegistry.commands, rows: StandbyRegistry.rows)
     }
-    package static var services: [Service] { [.adminQueries(ListRegions.self, CheckStandby.self)] }
+    package static var services: [Service] { [.adminQueries(ListRegions.self, CheckStandby.self), .revocations] }
     package static var auditActions: [any DocumentedAuditAction] { ReplicasAuditAction.allCases }
     package static var findingCodes: [any FindingCode] {
         let codes: [[any FindingCode]] = [
@@ -43,7 +43,7 @@ package struct ReplicasCapability: Capability {
             AddStandbyRulesRequest.self, RemoveStandbyRulesRequest.self, ListStandbyRulesRequest.self,
             DetachParameterRequest.self, CheckStandby.adminRequest,
             PlanSwitchOverRequest.self, BeginSwitchOverRequest.self, AdvanceSwitchOverRequest.self,
-            AbortSwitchOverRequest.self, PlanStandInRequest.self,
+            AbortSwitchOverRequest.self, PlanStandInRequest.self, ConfirmOffboardingRequest.self,
         ]
     }
 
@@ -88,7 +88,9 @@ package struct ReplicasCapability: Capability {
         let clock = node.member.node.clock
         var localCluster = LocalClusterContext(
             services.state,
-            channelTypes: StandbyRegistry.channelTypes + [TrailChannel.self, FailoverClientsChannel.self],
+            channelTypes: StandbyRegistry.channelTypes + [
+                TrailChannel.self, FailoverClientsChannel.self, RevocationChannel.self,
+            ],
             overwriteAuthorizer: ReplicationAuthorizer(services), functionCheck: StandbyFunctionCheck(services),
             clock: { clock.now }
         ) { try await member.credential() }

@@ -16,7 +16,7 @@ struct TrailChannel: DeliveryChannel {
     static let access = ChannelAccess.whilePaused
 
     private let region: String
-    private let queue: TrailQuestionQueue
+    private let queue: RegionQuestionQueue
     private var sentID: UInt64 = 0
 
     init(to region: String, of localCluster: LocalClusterContext) {

@@ -27,7 +27,7 @@ package struct SignInCapability: SimpleCapability {
             DescribeSignIn.adminRequest, ListSignInSessions.adminRequest, EnableSignInRequest.self,
             UpdateSignInRequest.self,
             CheckSignInRequest.self, DisableSignInRequest.self, EndSessionsByNameRequest.self,
-            EndSessionsBySubjectRequest.self,
+            EndSessionsBySubjectRequest.self, EndSessionsInRegionsRequest.self,
         ]
     }
 

@@ -8,10 +8,13 @@ internal import HTTPClient
 internal import IAM
 internal import Identities
 internal import JSON
+internal import Operator
 
 extension AccessCommands.Revoke {
     private struct Result: Encodable {
         let changed: Bool
+        /// True if the grant needed approval, so that its requests and approvals have ended; otherwise nil.
+        let endedApprovals: Bool?
         let remaining: [GrantRow]
         /// Nil if it was not checked.
         let otherAccess: [String]?
@@ -22,25 +25,33 @@ extension AccessCommands.Revoke {
     func revokeFromPeople() async throws {
         let pattern = try target.pattern()
         let client = try options.client(retryPolicy: .conflicts)
+        let check = try await RevocationCheck(client)
         let answer = try await client.callAccessAPI(DeleteAccessGrant.name) { target.writeGrant(on: pattern, to: &$0) }
+        let (kind, name) = (target.team.isEmpty ? "person" : "team", (target.team + target.person)[0])
+        let regions = await check.confirmation(
+            ofGrant: "\(kind) \(name) \(target.access) \(pattern?.text ?? "*")", isRemoved: answer.isTrue("Changed"))
         let other = await OtherAccess(
-            kind: target.team.isEmpty ? "person" : "team", name: (target.team + target.person)[0],
+            kind: kind, name: name,
             revoked: answer.isTrue("Changed") ? pattern : nil, asking: client)
+        let removed = answer.list("Removed").map(GrantRow.init)
         let result = Result(
-            changed: answer.isTrue("Changed"), remaining: answer.list("Remaining").map(GrantRow.init),
+            changed: answer.isTrue("Changed"), endedApprovals: removed.contains { $0.approvers != nil } ? true : nil,
+            remaining: answer.list("Remaining").map(GrantRow.init),
             otherAccess: other.sources, personalLogins: other.personalLogins)
-        var lines = result.changed ? ["Removed the grant."] : []
+        var lines = result.changed ? ["Removed the grant."] : regions.isRepeat ? [Self.repeatSentence] : []
+        if result.endedApprovals == true { lines.append("All its requests and approvals have ended.") }
         if !result.remaining.isEmpty { lines += ["These remain:"] + result.remaining.map { "  " + $0.sentence } }
         if !target.person.isEmpty {
             lines.append("The grants of their teams still count. See who has access: conclave access who-can SECRET")
         }
-        try CommandReport(result, text: lines.map { $0.asOneLine + "\n" }.joined()).print(as: options.format)
-        for removed in answer.list("Removed") { GrantRow(removed).warnOfConsequences() }
-        if result.changed { other.printNotes() }
-        guard result.changed else {
-            throw CommandFailure(
-                "there is no such grant, so nothing was changed; 'conclave access list' shows the grants")
-        }
+        let isDone = result.changed || regions.isRepeat
+        let noGrant = CommandFailure(
+            "there is no such grant, so nothing was changed; 'conclave access list' shows the grants")
+        defer { if result.changed { other.printNotes() } }
+        try CommandReport(
+            regions.adding(to: result), text: lines.map { $0.asOneLine + "\n" }.joined() + (isDone ? regions.text : ""),
+            warnings: removed.flatMap(\.fileWarnings), failure: isDone ? regions.failure : noGrant
+        ).print(as: options.format)
     }
 }
 
@@ -193,11 +204,8 @@ struct GrantRow: Encodable {
         }
     }
 
-    /// Warns of what follows from removing this grant.
-    func warnOfConsequences() {
-        for file in managedBy ?? [] { FileHandles.warn(GrantRevocation.warning(aboutFile: file.asOneLine)) }
-        if approvers != nil { FileHandles.warn("all requests and approvals under the old grant have ended.") }
-    }
+    /// What to tell whoever removes this grant.
+    var fileWarnings: [String] { (managedBy ?? []).map { GrantRevocation.warning(aboutFile: $0.asOneLine) } }
 
     var sentence: String {
         let action =

@@ -4,6 +4,7 @@ internal import CommandLine
 internal import Exposure
 internal import IAM
 internal import Identities
+internal import Operator
 internal import SignIn
 
 /// The commands `grant` and `revoke`. Both use the public API, with the caller's own permissions.
@@ -72,12 +73,17 @@ extension AccessCommands {
                 the other statements that may still allow reading any of these secrets, and whatever else gives the \
                 grantee access, also to keys.
 
+                It waits briefly for the regions that share the account. If one has not confirmed, it names that \
+                region, and the exit status is 1; repeat the command until the status is 0.
+
                 Example:
                   conclave access revoke --team payments --read 'prod/payments/*'
                 """)
 
         @OptionGroup var target: SecretGrantOptions
         @OptionGroup var options: ClientOptions
+
+        static let repeatSentence = "An earlier run has removed the grant."
 
         func validate() throws {
             guard target.termOptions.isEmpty else {
@@ -91,10 +97,20 @@ extension AccessCommands {
         func run() async throws {
             if target.isForPeople { return try await revokeFromPeople() }
             let (grantee, grant, repository) = try await target.resolve(options)
+            let check = try await RevocationCheck(grantee.client)
+            let label = "\(grantee.kind.rawValue) \(grantee.name) \(grant.policyName)".lowercased()
             if let repository, try await !repository.exists() {
-                throw CommandFailure(
-                    "\(repository.trust.label) has no grants, so nothing was changed; "
-                        + "'conclave access list' shows the grants")
+                let regions = await check.confirmation(ofGrant: label, isRemoved: false)
+                guard regions.isRepeat else {
+                    throw CommandFailure(
+                        "\(repository.trust.label) has no grants, so nothing was changed; "
+                            + "'conclave access list' shows the grants")
+                }
+                let change = Change(principal: repository.arn, policyName: grant.policyName, changed: false)
+                return try CommandReport(
+                    regions.adding(to: change), text: "\(Self.repeatSentence)\n\(regions.text)",
+                    failure: regions.failure
+                ).print(as: options.format)
             }
             let arn = try await grantee.arn()
             let row = await grantee.listedRow(of: grant)
@@ -102,6 +118,9 @@ extension AccessCommands {
             // A role without grants may be left from an interrupted call, and would keep its pinned ID.
             var keptReason: RepositoryRole.KeptReason?
             if let repository { keptReason = await deleteIfUnused(repository) }
+            let regions = await check.confirmation(
+                ofGrant: label, isRemoved: changed || repository != nil && keptReason == nil)
+            let warnings = changed ? row?.fileWarnings ?? [] : []
             func otherAccess() async -> OtherAccess {
                 await OtherAccess(
                     kind: grantee.kind.rawValue.lowercased(), name: grantee.name,
@@ -111,18 +130,19 @@ extension AccessCommands {
             if let repository, keptReason == nil {
                 // Without a row, the caller may not list the grants, and another call would be denied too.
                 let other = row == nil ? nil : await otherAccess()
-                if changed { row?.warnOfConsequences() }
-                try CommandReport(
-                    Change(
-                        principal: arn, policyName: grant.policyName, changed: true, stillAllowedBy: [], unchecked: [],
-                        otherAccess: [], personalLogins: other?.personalLogins, roleDeleted: true),
+                let change = Change(
+                    principal: arn, policyName: grant.policyName, changed: true, stillAllowedBy: [], unchecked: [],
+                    otherAccess: [], personalLogins: other?.personalLogins, roleDeleted: true)
+                defer { other?.printPersonalLogins() }
+                return try CommandReport(
+                    regions.adding(to: change),
                     text: "\(repository.trust.label) has no grant left. Deleted its role, which ends its sessions.\n"
+                        + regions.text, warnings: warnings, failure: regions.failure
                 ).print(as: options.format)
-                other?.printPersonalLogins()
-                return
             }
             let remaining = await RemainingAccess(of: grantee, arn: arn, after: grant)
             var lines = changed ? ["Removed the policy \(grant.policyName) from \(grantee.displayName)."] : []
+            if regions.isRepeat { lines.append(Self.repeatSentence) }
             if !remaining.statements.isEmpty {
                 lines +=
                     ["These may still allow \(grantee.displayName) to read \(grant.pattern.text), or a part of it:"]
@@ -133,20 +153,21 @@ extension AccessCommands {
             lines += remaining.unchecked.map { "Not checked: " + $0 }
             if let keptReason { lines.append(keptReason.sentences) }
             let other = await otherAccess()
-            if changed { row?.warnOfConsequences() }
+            let change = Change(
+                principal: arn, policyName: grant.policyName, changed: changed,
+                stillAllowedBy: remaining.statements, unchecked: remaining.unchecked, otherAccess: other.sources,
+                personalLogins: other.personalLogins, roleDeleted: repository.map { _ in false },
+                roleKeptReason: keptReason?.text)
+            let isDone = changed || regions.isRepeat
+            let noGrant = CommandFailure(
+                "\(grantee.displayName) has no grant --\(grant.access) \(grant.pattern.text.shellQuoted), so nothing was changed; "
+                    + "name the grantee and the secrets as in 'conclave access grant'")
+            defer { if changed { other.printNotes() } }
             try CommandReport(
-                Change(
-                    principal: arn, policyName: grant.policyName, changed: changed,
-                    stillAllowedBy: remaining.statements, unchecked: remaining.unchecked, otherAccess: other.sources,
-                    personalLogins: other.personalLogins, roleDeleted: repository.map { _ in false },
-                    roleKeptReason: keptReason?.text), text: lines.map { $0.asOneLine + "\n" }.joined()
+                regions.adding(to: change),
+                text: lines.map { $0.asOneLine + "\n" }.joined() + (isDone ? regions.text : ""),
+                warnings: warnings, failure: isDone ? regions.failure : noGrant
             ).print(as: options.format)
-            if changed { other.printNotes() }
-            guard changed else {
-                throw CommandFailure(
-                    "\(grantee.displayName) has no grant --\(grant.access) \(grant.pattern.text.shellQuoted), so nothing was changed; "
-                        + "name the grantee and the secrets as in 'conclave access grant'")
-            }
         }
     }
 

@@ -5,6 +5,7 @@ internal import Crypto
 internal import Encodings
 internal import Glibc
 internal import HTTPClient
+internal import Operator
 internal import SecretReader
 
 /// `conclave access key ...`: the access keys of users. The commands call IAM with the caller's own permissions.
@@ -75,6 +76,9 @@ struct AccessKeyCommands: AsyncParsableCommand {
                 Without a key ID, it reads a token from standard input, and takes only the key ID from it. It calls \
                 your cluster as you, never the token's address. The user and its grants stay.
 
+                It waits briefly for the regions that share the account. If one has not confirmed, it names that \
+                region, and the exit status is 1; repeat the command until the status is 0.
+
                 Example:
                   conclave access key revoke AKIAIOSFODNN7EXAMPLE
                   conclave access key revoke < leaked.txt
@@ -93,17 +97,20 @@ struct AccessKeyCommands: AsyncParsableCommand {
             let id = try keyId.map(Self.validatedID) ?? Self.readID()
             let client = try options.client(retryPolicy: .conflicts)
             let user = try await Self.owner(of: id, client)
+            let check = try await RevocationCheck(client)
             try await client.iam(
                 "UpdateAccessKey", ["UserName": user, "AccessKeyId": id, "Status": "Inactive"], isIdempotent: true)
+            let regions = await check.confirmation()
             try CommandReport(
-                Revocation(user: user, accessKeyId: id),
+                regions.adding(to: Revocation(user: user, accessKeyId: id)),
                 text: """
                     Revoked the key \(id) of the user \(user.asOneLine), and ended its sessions.
-                    If it has leaked, change the secrets that it has read. To see its calls, run:
+                    \(regions.text)If it has leaked, list its calls and those of its sessions:
                       conclave audit search --principal \(id) --limit 10000\(ConnectionFlags().suffix)
-                    If that shows AssumeRole, search for the role too.
+                    Change the secrets that it has read, and undo its changes.
+                    If it has created keys, revoke those and search for them too.
 
-                    """
+                    """, failure: regions.failure
             ).print(as: options.format)
         }
 

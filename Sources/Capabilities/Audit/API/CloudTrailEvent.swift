@@ -10,14 +10,15 @@ package struct CloudTrailEvent: Sendable {
     package let entry: AuditEntry
     let region: String
     /// The account that is looking up the event; nil for operators, who see everything.
-    var viewerAccount: String?
+    var viewerAccount: String? { didSet { hideOtherAccountsKey() } }
+    package private(set) var fields: AuditFields
 
     package init(_ entry: AuditEntry, region: String) {
         self.entry = entry
         self.region = region
+        fields = entry.record.fields
     }
 
-    package var fields: AuditFields { entry.record.fields }
     package var name: String { fields[.action] ?? "" }
     package var time: String { Self.timestampText(ofSecond: entry.record.time / 1_000) }
     package var json: String { JSONWriter.text { write(to: &$0) } }
@@ -50,6 +51,17 @@ package struct CloudTrailEvent: Sendable {
             .map { name, texts in
                 (name, texts.map { String($0.unicodeScalars.dropFirst(name.count + 1)) }.joined(separator: ", "))
             }.sorted(by: <)
+    }
+
+    /// Hides the key behind a session from an account's viewer, if the key is another account's.
+    private mutating func hideOtherAccountsKey() {
+        guard viewerAccount != nil, fields.has(.role), case let details = fields.values(.detail),
+            details.contains(where: { $0.hasPrefix("sourceAccount=") })
+        else { return }
+        let ownKey = fields[.accessKey]
+        fields = fields.without(.accessKey).without(.detail)
+        fields.add(.accessKey, ownKey)
+        for detail in details where !detail.hasPrefix("sessionSource=") { fields.add(.detail, detail) }
     }
 
     func write(to json: inout JSONWriter) {
@@ -185,6 +197,7 @@ package struct CloudTrailEvent: Sendable {
         if kind == .act, fields[.service] != "kms", fields[.service] != "ssm" {
             json.member("SecretId", ifPresent: fields[.resource])
         }
+        json.member("sourceAccessKeyId", ifPresent: fields.values(.accessKey).dropFirst().first)
         if fields.has(.versionRead) { json.array("versionsRead", fields.values(.versionRead)) { $0.string($1) } }
         if fields.has(.key) { json.array("keysUsed", fields.values(.key)) { $0.string($1) } }
     }

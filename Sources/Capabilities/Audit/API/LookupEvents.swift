@@ -219,7 +219,9 @@ extension CloudTrailEvent {
         // A batch that names no resource stands for no single read.
         case "EventName": name == attribute.value || !resources.isEmpty
         case "EventSource": source == attribute.value
-        case "Username", "AccessKeyId": !isCrossAccount
+        case "Username": !isCrossAccount
+        // As in AWS, a key does not select the calls of its sessions.
+        case "AccessKeyId": !isCrossAccount && fields[.accessKey] == attribute.value
         case "ResourceType": resources.contains { $0.type == attribute.value }
         case "ResourceName":
             !isCrossAccount

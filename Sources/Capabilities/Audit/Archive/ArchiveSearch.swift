@@ -11,6 +11,7 @@ struct ArchiveSearch {
     private var scannedDays = Set<Int64>()
     private var coverage: [ArchiveNode: ArchiveCoverage] = [:]
     private var unrecognizedNames: [String] = []
+    private var sessionGaps = TrailGaps()
 
     init(_ archive: AuditArchive, _ query: AuditQuery) {
         self.archive = archive
@@ -19,6 +20,24 @@ struct ArchiveSearch {
             query.since < ($0 + 1) * ArchiveFolder.millisecondsPerDay
                 && $0 * ArchiveFolder.millisecondsPerDay <= query.until
         }
+    }
+
+    /// A search for access keys first reads the archive for their sessions.
+    init(_ archive: AuditArchive, for search: SearchAuditRecords) async throws {
+        let query = try search.makeQuery(knownActions: [])
+        guard !search.searchedKeys.isEmpty else {
+            self.init(archive, query)
+            return
+        }
+        var sessions = KeySessions(of: search.searchedKeys, during: query, viewerAccount: nil)
+        repeat {
+            var reader = ArchiveSearch(archive, sessions.query)
+            // An archive may have several clusters, so no record ends the search.
+            try await reader.forEachRecord { sessions.add($0.entry.record) }
+        } while sessions.turnToEarlierRecords()
+        var gaps = TrailGaps()
+        self.init(archive, try search.makeQuery(knownActions: [], sessionKeys: sessions.sessionKeys(addingTo: &gaps)))
+        sessionGaps = gaps
     }
 
     /// Visits all matching records, oldest first.
@@ -89,7 +108,7 @@ struct ArchiveSearch {
                 }
             }
         }
-        var sentences = unrecognizedNames.map { "Skipped \($0): no node writes such a name." }
+        var sentences = sessionGaps.sentences + unrecognizedNames.map { "Skipped \($0): no node writes such a name." }
         for (node, nodeCoverage) in coverage.sorted(by: { $0.key < $1.key }) {
             // A period may begin in the middle of any trail, so only `verify` can tell that trails conflict.
             sentences += nodeCoverage.assemble().findings.filter { $0.kind != .conflicting }.map {

@@ -60,12 +60,15 @@ struct ArchivedRecord {
         fields.add(.outcome, event["conclave"]?["outcome"]?.text)
         if let identity = event["userIdentity"] { addCaller(identity, to: &fields) }
         addResources(of: event, to: &fields)
+        fields.add(.issuedKey, event["responseElements"]?["credentials"]?["accessKeyId"]?.text)
         guard case .object(let members)? = event["additionalEventData"] else { return fields }
         for member in members {
             if member.name == "accessRequest" {
                 for id in member.value.text?.split(separator: ", ") ?? [] {
                     fields.add(.detail, ApprovedAccess.auditDetail(String(id)))
                 }
+            } else if member.name == "sourceAccessKeyId" {
+                fields.add(.accessKey, member.value.text)
             } else if let text = member.value.text {
                 if !isSystemEvent || member.name != "SecretId" { fields.add(.detail, "\(member.name)=\(text)") }
             } else if member.name == "denied" {

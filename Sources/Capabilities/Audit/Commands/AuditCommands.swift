@@ -36,7 +36,7 @@ struct AuditCommands: AsyncParsableCommand {
             let recordLimit = try RawSetting(text: limit, origin: "--limit").parse(
                 SettingParser.number(in: 1...100_000))
             if let archive = try await archiveOptions.open(options) {
-                var reader = ArchiveSearch(archive, try search.makeQuery(knownActions: []))
+                var reader = try await ArchiveSearch(archive, for: search)
                 show(try await reader.newestRecords(recordLimit + 1), limit: recordLimit)
                 return try await reader.throwIfIncomplete()
             }
@@ -111,7 +111,7 @@ struct AuditCommands: AsyncParsableCommand {
             var search = try filter.makeSearch(.oldest)
             var isEmpty = true
             if let archive = try await archiveOptions.open(options) {
-                var reader = ArchiveSearch(archive, try search.makeQuery(knownActions: []))
+                var reader = try await ArchiveSearch(archive, for: search)
                 try await reader.forEachRecord {
                     isEmpty = false
                     FileHandles.print($0.line + "\n")

@@ -9,7 +9,7 @@ struct AuditFilter: ParsableArguments {
 
     @Option(
         help:
-            "Who called: the name or ARN of a user, a role or a session, root, or an access key id. Names match in any case, and may have *."
+            "Who called: the name or ARN of a user, a role or a session, root, or an access key id, which includes its sessions. Names match in any case, and may have *."
     )
     var principal: [String] = []
 

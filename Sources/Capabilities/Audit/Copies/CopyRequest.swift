@@ -23,12 +23,14 @@ enum CopyRequest: Codable, Sendable {
     /// Sends the question over the receiver's link to the region, and returns its ``TrailQuestion/Answer``. A node
     /// without that link answers with an error.
     case askRegion(String, TrailQuestion)
+    /// Like `askRegion`, for a question about a revocation. It and its answer are JSON that is only passed on.
+    case askAboutRevocation(String, Data)
 
     var timeoutSeconds: Int64 {
         switch self {
         case .holdings, .forwardedPositions: 3
         case .batch: 5
-        case .head, .read, .catchUp, .askRegion: 20
+        case .head, .read, .catchUp, .askRegion, .askAboutRevocation: 20
         }
     }
 }

@@ -52,7 +52,8 @@ package final class TrailCopier: Sendable {
     }
 
     let clusterMember: ClusterMember
-    let regionQuestions = TrailQuestionQueue()
+    let regionQuestions = RegionQuestionQueue()
+    let revocationQuestions = RegionQuestionQueue()
     let store: StateStore
     /// Nil on a node that keeps no trail itself. Such a node still holds copies.
     let trail: Trail?
@@ -239,7 +240,16 @@ package final class TrailCopier: Sendable {
                 return encoded(true)
             case .forwardedPositions:
                 return encoded(state.withLock { $0.forwarding.positions })
-            case .askRegion(let region, let question): return encoded(try await regionQuestions.ask(region, question))
+            case .askRegion(let region, let question):
+                let json = try await regionQuestions.ask(
+                    region, try JSONEncoder().encode(question), timeout: question.answerTimeout)
+                return encoded(
+                    try json.map { try JSONDecoder().decode(TrailQuestion.Answer.self, from: $0) }
+                        ?? TrailQuestion.Answer(finding: .timedOut))
+            case .askAboutRevocation(let region, let question):
+                let json = try await revocationQuestions.ask(region, question, timeout: RegionRelay.revocationTimeout)
+                guard let json else { throw NodeUnreachable() }
+                return encoded(json)
             }
         } catch {
             return CopyAnswer.encode(TrailAnswer<Bool>(error: "\(error)"))

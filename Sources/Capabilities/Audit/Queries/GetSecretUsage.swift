@@ -60,16 +60,27 @@ struct GetSecretUsage: TrailAdminQuery {
     var includeDeleted: Bool?
     var nextToken: String?
 
+    var searchedKeys: [String] {
+        KeySessions.keys(among: (try? SearchAuditRecords.values(principal, principals)) ?? [])
+    }
+
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
         guard (1...Self.daysMax).contains(days ?? 30) else {
             throw CommandFailure("the number of days is 1 to \(Self.daysMax)")
         }
         let selection = ValueSelection(secret ?? "*")
         let callers = try SearchAuditRecords.values(principal, principals)
-        let query = try readsQuery(of: secret, by: callers)
         var cursor = try nextToken.map(TallyCursor.init) ?? firstCursor(client)
         var page = Answer(since: UTCTime(millisecondsSince1970: cursor.since).text)
         page.until = cursor.until.map { UTCTime(millisecondsSince1970: $0 + 1).text }
+        if nextToken == nil, !searchedKeys.isEmpty {
+            var period = AuditQuery()
+            (period.since, period.until) = (cursor.since, cursor.until ?? .max)
+            cursor.sessionKeys = try await KeySessions.find(
+                of: searchedKeys, during: period, from: client, for: viewer, gaps: &page.gaps)
+        }
+        if cursor.sessionKeys != nil { page.gaps.includesKeySessions = true }
+        let query = try readsQuery(of: secret, by: callers, sessionKeys: cursor.sessionKeys ?? [])
         if nextToken == nil {
             page.gaps.notes = client.notices
             try await page.gaps.addInterruptions(
@@ -77,6 +88,7 @@ struct GetSecretUsage: TrailAdminQuery {
             var question = RegionGapQuery(
                 query: try readsQuery(of: secret.map(RegionGapQuery.inAnyRegion), by: callers), names: [secret ?? "*"])
             (question.query.since, question.query.until) = (cursor.since, cursor.until ?? .max)
+            if !searchedKeys.isEmpty { question.isAboutKeys = true }
             try await page.gaps.addRegions(for: question, of: client, for: viewer)
             page.gaps.notes += page.gaps.regions?.map(\.sentence) ?? []
         }
@@ -114,10 +126,10 @@ struct GetSecretUsage: TrailAdminQuery {
     }
 
     /// Selects the records of all successful calls that can read one of the values.
-    private func readsQuery(of secret: String?, by callers: [String]) throws -> AuditQuery {
+    private func readsQuery(of secret: String?, by callers: [String], sessionKeys: [String] = []) throws -> AuditQuery {
         let selection = ValueSelection(secret ?? "*")
         var query = AuditQuery()
-        try query.require(anyOf: callers) { try $0.require(caller: PrincipalName($1)) }
+        try query.require(callers: callers, sessionKeys: sessionKeys)
         query.require(AuditOutcome.ok.rawValue, in: .outcome)
         guard selection.isForParameters else {
             if let secret { try query.require(secret: secret) }

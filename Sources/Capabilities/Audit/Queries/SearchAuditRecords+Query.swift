@@ -11,7 +11,10 @@ internal import Telemetry
 /// Converts the filters that the user typed into an `AuditQuery`.
 extension SearchAuditRecords {
     /// - Parameter knownActions: A search for one of these operations opens only the files that contain it.
-    func makeQuery(knownActions: [String], for viewer: Viewer = .operator) throws -> AuditQuery {
+    /// - Parameter sessionKeys: What ``KeySessions`` has found for ``searchedKeys``.
+    func makeQuery(knownActions: [String], sessionKeys: [String] = [], for viewer: Viewer = .operator) throws
+        -> AuditQuery
+    {
         var resources = try Self.values(secret, secrets)
         // A failover call knows its items by the other region's ARNs, but the records have this region's.
         if let (answering, other) = viewer.failoverRegions {
@@ -19,8 +22,10 @@ extension SearchAuditRecords {
                 resources = resources.map { $0.replacing(":\(service):\(other):", with: ":\(service):\(answering):") }
             }
         }
-        return try makeQuery(resources: resources, knownActions: knownActions)
+        return try makeQuery(resources: resources, knownActions: knownActions, sessionKeys: sessionKeys)
     }
+
+    var searchedKeys: [String] { KeySessions.keys(among: (try? Self.values(principal, principals)) ?? []) }
 
     /// - Parameter period: The query whose times are resolved already.
     func regionGapQuery(during period: AuditQuery, knownActions: [String], _ viewer: Viewer) throws -> RegionGapQuery {
@@ -44,12 +49,14 @@ extension SearchAuditRecords {
         return RegionGapQuery(
             query: query, names: subject?.names ?? (resources.isEmpty ? nil : resources),
             accounts: subject?.accounts ?? (accountIDs.isEmpty ? nil : Set(accountIDs)),
-            includesAccountCalls: resources.isEmpty || resources.contains { $0.contains(":iam:") })
+            includesAccountCalls: resources.isEmpty || resources.contains { $0.contains(":iam:") },
+            isAboutKeys: searchedKeys.isEmpty ? nil : true)
     }
 
-    private func makeQuery(resources: [String], knownActions: [String]) throws -> AuditQuery {
+    private func makeQuery(resources: [String], knownActions: [String], sessionKeys: [String] = []) throws -> AuditQuery
+    {
         var query = AuditQuery()
-        try query.require(anyOf: Self.values(principal, principals)) { try $0.require(caller: PrincipalName($1)) }
+        try query.require(callers: Self.values(principal, principals), sessionKeys: sessionKeys)
         try query.require(anyOf: resources) { try $0.require(secret: $1) }
         try query.require(anyOf: Self.values(account, accounts)) { $0.require($1, in: .account) }
         try query.require(anyOf: Self.values(accessRequest, accessRequests)) {

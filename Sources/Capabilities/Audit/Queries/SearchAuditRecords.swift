@@ -61,6 +61,8 @@ package struct SearchAuditRecords: TrailAdminQuery {
         var positions: [UInt64: UInt64] = [:]
         /// For the order `oldest`: where each trail ended when the first page was requested.
         var ends: [UInt64: UInt64] = [:]
+        /// What ``KeySessions`` has found for the first page; nil unless the search is for a key.
+        var sessionKeys: [String]?
     }
 
     package static let name = "SearchAuditRecords"
@@ -118,16 +120,25 @@ package struct SearchAuditRecords: TrailAdminQuery {
         let limit = limit ?? 100
         try validate(limit: limit, order: order)
         var query = try makeQuery(knownActions: client.trailSetting.actions, for: viewer)
-        if let account = viewer.onlyAccount { query.require(account.description, in: .account) }
         var cursor = try nextToken.map(Cursor.init) ?? Cursor(since: query.since, until: query.until)
         // Intervals need a start time, which a token from a search without `since` does not have.
         if intervalSeconds != nil, cursor.since == .min { throw APIError.invalidNextToken }
+        var page = Answer()
+        if !searchedKeys.isEmpty {
+            if nextToken == nil {
+                cursor.sessionKeys = try await KeySessions.find(
+                    of: searchedKeys, during: query, from: client, for: viewer, gaps: &page.gaps)
+            }
+            page.gaps.includesKeySessions = cursor.sessionKeys != nil
+            query = try makeQuery(
+                knownActions: client.trailSetting.actions, sessionKeys: cursor.sessionKeys ?? [], for: viewer)
+        }
+        if let account = viewer.onlyAccount { query.require(account.description, in: .account) }
         query.since = cursor.since
         query.until = cursor.until
         query.isNewestFirst = order == .newest
 
         var client = client
-        var page = Answer()
         if nextToken == nil { page.gaps.notes = client.notices }
         if let (answering, other) = viewer.failoverRegions {
             page.answeringRegion = answering

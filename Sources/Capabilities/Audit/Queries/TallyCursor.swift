@@ -12,6 +12,8 @@ struct TallyCursor: TrailCursor {
     let since: Int64
     /// The end of the period, inclusive; nil for none.
     var until: Int64?
+    /// What ``KeySessions`` has found for the first page; nil unless the query is for a key.
+    var sessionKeys: [String]?
     /// The position in the list of secrets; nil once all are listed.
     private(set) var secrets: SecretListCursor? = SecretListCursor()
     /// Whether any secret has matched so far.

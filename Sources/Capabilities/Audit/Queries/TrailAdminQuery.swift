@@ -13,6 +13,8 @@ protocol TrailAdminQuery: AdminQuery where Answer: TrailPage {
     /// The command name that is audited when the query runs over the admin socket.
     static var command: String { get }
     var nextToken: String? { get }
+    /// The access keys among the callers that the query selects.
+    var searchedKeys: [String] { get }
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer
 }
@@ -42,7 +44,13 @@ package struct TrailReader {
 
     func run<Query: TrailAdminQuery>(_ query: Query) async throws -> Query.Answer {
         if let client { return try await query.answer(for: .operator, from: client) }
-        return try await transport.send(query)
+        var page = try await transport.send(query)
+        if !query.searchedKeys.isEmpty, page.gaps.includesKeySessions != true {
+            page.gaps.add(
+                interruption: "Calls of the key's sessions may be missing, since the node runs an older release. "
+                    + "Search for the key's user, and the roles that it has assumed, too.")
+        }
+        return page
     }
 
     /// Prints a page's gaps to standard error, skipping those that were already reported.
@@ -89,12 +97,14 @@ package struct TrailGaps: Codable, Sendable {
     /// Notes for the user, as complete sentences.
     var notes: [String] = []
     /// Sentences about the times in which calls were not recorded; nil if they were not checked. It also has those of
-    /// ``regions``.
+    /// ``regions``, and of sessions that a search for a key cannot follow.
     var interruptions: [String]?
     /// The other regions whose records are not included; nil if there are none.
     private(set) var regions: [RegionGap]?
     /// True on a first page. Without it, clients of release 0.13.0 report every paired region as a gap.
     var checkedRegions: Bool?
+    /// True on the pages of a search for an access key. Release 0.13.0 leaves out the key's sessions.
+    var includesKeySessions: Bool?
     /// Those of the ``notes`` that say that a searched action does not exist; nil if there are none.
     private(set) var typoHints: [String]?
 
@@ -105,6 +115,10 @@ package struct TrailGaps: Codable, Sendable {
         let regionSentences = (regions ?? []).map(\.sentence)
         return (notes + (interruptions ?? [])).filter { !regionSentences.contains($0) }
             + missing.map { "Records of node \($0.node) may be missing: \($0.reason)." } + regionSentences
+    }
+
+    mutating func add(interruption sentence: String) {
+        if interruptions?.contains(sentence) != true { interruptions = (interruptions ?? []) + [sentence] }
     }
 
     mutating func add(typoHints hints: [String]) {
@@ -135,14 +149,15 @@ package struct TrailGaps: Codable, Sendable {
     }
 
     /// Adds the other regions that matter to the question. A question without a period asks for what this region has,
-    /// so it gets them as notes, unless it names items that one of them has served.
+    /// so it gets them as notes, unless it names items or keys that one of them has served.
     mutating func addRegions(for question: RegionGapQuery, of client: AuditClient, for viewer: Viewer) async throws {
         var question = question
         question.viewerAccount = viewer.onlyAccount?.description
         let gaps = try await client.regionGaps(for: question)
         checkedRegions = true
         let namesItems = question.names.map { $0 != ["*"] } ?? false
-        let isIncomplete = question.hasPeriod || namesItems && gaps.contains(where: \.hasStoodIn)
+        let isIncomplete =
+            question.hasPeriod || (namesItems || question.isAboutKeys == true) && gaps.contains(where: \.hasStoodIn)
         if isIncomplete { add(gaps) } else { notes += gaps.map(\.sentence) }
     }
 
@@ -156,7 +171,8 @@ package struct TrailGaps: Codable, Sendable {
     mutating func addInterruptions(since: Int64, until: Int64, of client: AuditClient, for viewer: Viewer) async throws
     {
         var scanner = TrailScanner(client, for: viewer)
-        interruptions = try await scanner.interruptions(since: Timestamp(millisecondsSince1970: since), until: until)
+        let sentences = try await scanner.interruptions(since: Timestamp(millisecondsSince1970: since), until: until)
+        interruptions = (interruptions ?? []) + sentences
     }
 
     /// A node's error text may reveal record counts of all accounts, so only viewers of the whole cluster get it.
@@ -194,6 +210,7 @@ extension TrailCursor {
 extension TrailAdminQuery {
     package static var cost: CostClass { .scan }
     package static var requiresQuorum: Bool { true }
+    var searchedKeys: [String] { [] }
 
     package func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         try await answer(for: viewer, from: try await AuditClient(inProcess: node, isLaterPage: nextToken != nil))

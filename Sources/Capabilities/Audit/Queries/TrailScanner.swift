@@ -60,14 +60,23 @@ package struct TrailScanner {
 
     /// Like ``scanAll(_:_:)``, for a caller that handles the trail's ``reach()`` itself.
     package mutating func scanRemainingRecords(_ query: AuditQuery, _ visit: (AuditEntry) -> Void) async throws {
+        try await scan(query) {
+            visit($0)
+            return true
+        }
+    }
+
+    /// Visits the matching records, oldest first, until `visit` returns false.
+    mutating func scan(_ query: AuditQuery, while visit: (AuditEntry) -> Bool) async throws {
         var positions: Positions?
+        var continues = true
         repeat {
             try Task.checkCancellation()
             positions = try await readPage(query, from: positions) {
-                visit($0)
-                return true
+                continues = visit($0)
+                return continues
             }
-        } while positions != nil
+        } while positions != nil && continues
     }
 
     /// Adds to ``gaps`` the other regions that have served matching calls on shared names, or cannot say so.

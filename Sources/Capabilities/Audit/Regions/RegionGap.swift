@@ -60,6 +60,8 @@ struct RegionGapQuery: Codable, Sendable {
     var includesAccountCalls = false
     /// If true, a home is a gap only if its trail has matching records, or cannot be searched.
     var searchesHome = false
+    /// True if the reader asks for all that access keys have made possible; otherwise nil.
+    var isAboutKeys: Bool?
 
     var hasPeriod: Bool { query.hasPeriod }
 

@@ -17,8 +17,6 @@ struct RegionGapFinder {
         var removed: [(startedAt: Int64?, endedAt: Int64)] = []
     }
 
-    /// How long a question about a period waits for a link, which a new leader needs a moment to open.
-    private static let linkTimeout = Swift.Duration.seconds(2)
     /// How many replicated items a question without a period reads. The console asks one on each visit.
     private static let itemCountMaxWithoutPeriod = 1_000
 
@@ -74,7 +72,10 @@ struct RegionGapFinder {
             names.formUnion(question.filter(try await replicated(with: sharing.region, since: question.query.since)))
         }
         guard !names.isEmpty || !accounts.isEmpty else { return nil }
-        try query.require(callFor: client.overview.region, on: names, orIn: accounts)
+        // A shared key works for the region's own secrets too.
+        if question.isAboutKeys != true || sharing.accounts.isEmpty {
+            try query.require(callFor: client.overview.region, on: names, orIn: accounts)
+        }
         let answer = await ask(sharing.region, TrailQuestion(query: query, viewerAccount: question.viewerAccount))
         if let home, !question.searchesHome, answer?.promotedAt ?? .min <= query.until { return home.cause }
         return switch answer?.finding {
@@ -172,32 +173,11 @@ struct RegionGapFinder {
         return next == nil ? names : RegionSharing.Names.all
     }
 
-    /// Hands the question to every node, since any of them may hold the link to the region.
-    ///
     /// - Returns: Nil if the region does not answer.
     private func ask(_ region: String, _ trailQuestion: TrailQuestion) async -> TrailQuestion.Answer? {
-        guard let copier = try? node.capability(AuditCapability.self).handler.copier else { return nil }
-        let deadline = ContinuousClock.now + (question.hasPeriod ? Self.linkTimeout : .zero)
-        let nodes = client.activeNodes.map(\.id)
-        repeat {
-            let (answers, continuation) = AsyncStream<TrailQuestion.Answer?>.makeStream()
-            for id in nodes {
-                // A node without the link refuses, and one that is down holds no link.
-                Task { continuation.yield(try? await copier.sendAndDecode(id, .askRegion(region, trailQuestion))) }
-            }
-            let timer = Task {
-                try await Task.sleep(for: trailQuestion.answerTimeout + .milliseconds(100))
-                continuation.finish()
-            }
-            defer { timer.cancel() }
-            for await case let answer? in answers.prefix(nodes.count) { return answer }
-        } while await Self.pause(before: deadline)
-        return nil
-    }
-
-    private static func pause(before deadline: ContinuousClock.Instant) async -> Bool {
-        guard .now < deadline else { return false }
-        return (try? await Task.sleep(for: .milliseconds(200))) != nil
+        try? await RegionRelay(on: node).send(
+            .askRegion(region, trailQuestion), answerTimeout: trailQuestion.answerTimeout,
+            linkTimeout: question.hasPeriod ? RegionRelay.linkTimeout : .zero)
     }
 }
 

@@ -18,12 +18,12 @@ package final class RegionTrails: Component {
     private static let responseDelayMax = Swift.Duration.milliseconds(50)
 
     /// This region's questions.
-    package let queue: TrailQuestionQueue
+    package let queue: RegionQuestionQueue
     private let node: NodeContext
     /// The searches for other regions, by the ID of the question.
     private let searches = Mutex<[UInt64: Search]>([:])
 
-    init(on node: NodeContext, queue: TrailQuestionQueue) {
+    init(on node: NodeContext, queue: RegionQuestionQueue) {
         self.node = node
         self.queue = queue
     }

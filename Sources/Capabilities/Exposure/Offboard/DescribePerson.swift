@@ -62,7 +62,10 @@ struct DescribePerson: AdminQuery {
         }
         var scanner = try await TrailScanner(on: node, for: viewer, isLaterPage: nextToken != nil)
         let gapEnd = await scanner.reach().gapsEnd
-        let past = gapEnd == nil ? PastAccess() : try await PastAccess(in: account, from: &scanner)
+        // An offboarding that another region has not confirmed is repeated, also if it has left nothing of the person.
+        let past =
+            try gapEnd == nil && store.pairedClusters().isEmpty
+            ? PastAccess() : await PastAccess(in: account, from: &scanner)
         let storedIdentities =
             sessions.map { SignInIdentity($0.person) } + (requests + endedRequests).map { SignInIdentity($0.requester) }
             + past.snapshots.flatMap(\.content.identities)

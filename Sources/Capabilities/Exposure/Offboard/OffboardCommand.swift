@@ -14,7 +14,8 @@ package struct OffboardCommand: AsyncParsableCommand {
             First disable the person at the provider, or they can sign in again and use their teams' grants. On a node \
             the command covers all accounts of this region; from another machine, your account.
 
-            The exit status is 1 if a step failed, and 2 if the list may be incomplete: audit records are missing, \
+            The exit status is 1 if a step failed, or a region that shares the account has not confirmed that their \
+            access has ended there too. It is 2 if the list may be incomplete: audit records are missing, \
             or a secret or parameter cannot be read. If old records are gone, the command also lists what the person \
             could have read then.
 
@@ -55,21 +56,26 @@ package struct OffboardCommand: AsyncParsableCommand {
         report.rotatesPossibleValues = rotatePossible
         let rotate = rotate || rotatePossible
         // Access ends first, so that the person reads nothing after the trail was searched.
-        if !dryRun { await endAccess(&report, by: transport) }
+        var regions = RegionConfirmation()
+        if !dryRun {
+            await endAccess(&report, by: transport)
+            regions = await transport.confirmOffboarding(
+                of: report.access.ownVerifiedNames, in: report.access.otherRegions)
+        }
         do {
             report.exposure = try await transport.exposure(of: report.access)
             if rotate, !dryRun { try await rotateValues(&report, by: transport) }
         } catch {
             report.failures.append("Cannot list what the person knows: \(error)")
         }
-        FileHandles.print(
-            options.format == .json ? JSONText.line(report) : LineWrapping.wrap(report.text(isRotating: rotate)))
-        for file in Set(report.access.grants.flatMap { $0.managedBy ?? [] }).sorted() {
-            FileHandles.printToStandardError("Warning: \(GrantRevocation.warning(aboutFile: file.asOneLine))")
-        }
-        if let warning = report.access.warning { FileHandles.printToStandardError("Warning: \(warning.asOneLine)") }
-        for warning in report.exposure?.warnings ?? [] { FileHandles.printToStandardError("Warning: \(warning)") }
+        try CommandReport(
+            regions.adding(to: report), text: report.text(isRotating: rotate, regions: regions),
+            warnings: Set(report.access.grants.flatMap { $0.managedBy ?? [] }).sorted().map {
+                GrantRevocation.warning(aboutFile: $0.asOneLine)
+            } + [report.access.warning?.asOneLine].compactMap(\.self) + (report.exposure?.warnings ?? [])
+        ).print(as: options.format)
         for failure in report.failures { FileHandles.printToStandardError(AccessDenial.rewording("Error: \(failure)")) }
+        if let failure = regions.failure { throw failure }
         if !report.failures.isEmpty { throw ExitCode.failure }
         guard let exposure = report.exposure else { return }
         if exposure.isIncomplete || exposure.values.contains(where: { $0.state == .notCompared }) { throw ExitCode(2) }
@@ -100,12 +106,10 @@ package struct OffboardCommand: AsyncParsableCommand {
         where await attempt("remove the grant of \(grant.text)", { try await transport.remove(grant) }) {
             ended.grants.append(grant)
         }
-        // A failure only warns, since a caller who may end sessions need not be allowed to change grants.
         for person in report.access.declaredNames ?? [] {
-            do { try await transport.recordOffboarding(of: person) } catch {
-                FileHandles.printToStandardError(
-                    "Warning: 'conclave apply' can still give \(person.name) new access; remove them from your files. "
-                        .asOneLine + "The offboarding was not recorded: \(error)")
+            _ = await attempt("keep 'conclave apply' from giving \(person.name.asOneLine) new access") {
+                // A standby refuses the change, and has the record of the account's home.
+                do { try await transport.recordOffboarding(of: person) } catch  where person.isOffboarded == true {}
             }
         }
         report.access = ended

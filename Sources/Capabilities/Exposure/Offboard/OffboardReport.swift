@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import Operator
 internal import Rotation
 internal import SignIn
 
@@ -16,11 +17,12 @@ struct OffboardReport: Encodable {
     var rotatedNames: [String] = []
     var failures: [String] = []
 
-    func text(isRotating: Bool) -> String {
+    func text(isRotating: Bool, regions: RegionConfirmation = .init()) -> String {
         let rotatedList = rotatedNames.isEmpty ? "" : "Rotated:\n" + rotatedNames.map { "  \($0)\n" }.joined()
         let sections = [
-            endedText, rotatedList, valuesText(isRotating: isRotating), possibleValuesText, deletedText, sessionsText,
-            keysText, possibleKeysText, givenGrantsText, approverText, remainingText, scopeText,
+            endedText + regions.text, rotatedList, valuesText(isRotating: isRotating), possibleValuesText, deletedText,
+            sessionsText,
+            keysText, possibleKeysText, givenGrantsText, approverText, remainingText, scopeText(regions),
         ]
         return sections.filter { !$0.isEmpty }.joined(separator: "\n")
     }
@@ -156,12 +158,18 @@ struct OffboardReport: Encodable {
             .joined()
     }
 
-    private var scopeText: String {
-        (coversAllAccounts ? "" : "This covers only your account. For all accounts, run the command on a node.\n")
-            + (access.otherRegions.isEmpty
+    private func scopeText(_ regions: RegionConfirmation) -> String {
+        let rest = access.otherRegions.filter { !regions.confirmed.contains($0) }
+        return
+            (coversAllAccounts ? "" : "This covers only your account. For all accounts, run the command on a node.\n")
+            + (regions.confirmed.isEmpty
+                ? ""
+                : "Each region has its own audit trail. To list what they know from there, repeat this command in: "
+                    + "\(regions.confirmed.listed())\n")
+            + (rest.isEmpty
                 ? ""
                 : "Each region has its own sessions, requests and audit trail. Repeat this command in: "
-                    + "\(access.otherRegions.joined(separator: ", "))\n\(OtherRegionAdvice.ifDown)\n")
+                    + "\(rest.listed())\n\(OtherRegionAdvice.ifDown)\n")
     }
 }
 

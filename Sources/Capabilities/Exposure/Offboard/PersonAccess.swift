@@ -30,6 +30,8 @@ struct PersonAccess: Codable, Sendable {
     struct DeclaredName: Codable, Sendable {
         let account: String
         let name: String
+        /// True if the account has recorded the offboarding for all those files already; otherwise nil.
+        var isOffboarded: Bool?
     }
 
     let names: PersonNames
@@ -58,6 +60,11 @@ struct PersonAccess: Codable, Sendable {
     var assumedLogins: ListExposedValues.AssumedLogins?
     /// Says that nothing is on record about the person. That is an error unless the audit trail has a gap.
     var warning: String?
+
+    /// The subject, and the addresses that nobody else has.
+    var ownVerifiedNames: [String] {
+        [names.subject].compactMap(\.self) + addresses.filter { !sharedAddresses.contains($0) }
+    }
 
     init(_ person: PersonCandidates.Candidate, sharedAddresses: Set<String>, otherRegions: [String]) {
         names = PersonNames(subject: person.subject, sessionNames: person.sessionNames.sorted())
@@ -93,8 +100,12 @@ struct PersonAccess: Codable, Sendable {
             }
         }
         approverOf = approvedGrants.isEmpty ? nil : approvedGrants
-        for person in own where !identities.files(naming: person).isEmpty {
-            declaredNames = (declaredNames ?? []) + [DeclaredName(account: account.description, name: person.name)]
+        for person in own {
+            let files = identities.files(naming: person)
+            guard !files.isEmpty else { continue }
+            var declared = DeclaredName(account: account.description, name: person.name)
+            if identities.offboarding(of: person)?.managedBy == files { declared.isOffboarded = true }
+            declaredNames = (declaredNames ?? []) + [declared]
         }
         remaining += Grant.signInGrants(of: identities, in: account).filter(mayApply)
     }

@@ -37,5 +37,10 @@ extension Call {
             fields.add(.issuedTo, session?.arn)
             fields.add(.account, session?.account)
         }
+        // Tells a search that every node names the source in this session's records, and in those of later sessions.
+        guard let session, principal.session != nil || principal.longTermKey != nil,
+            (try? services.state.store.level()) ?? .oldestServed >= .v0_14
+        else { return }
+        state.audit?.add { $0.add(.detail, "sessionSource=\(session.longTermKey?.id ?? "none")") }
     }
 }

@@ -160,6 +160,8 @@ package struct Delivery {
         case trail = 63
         /// See ``FailoverClientsChannel``.
         case failoverClients = 64
+        /// See ``RevocationChannel``.
+        case revocation = 65
     }
 
     var session: UInt64

@@ -14,12 +14,15 @@ package protocol PersonLookup: Sendable {
 package struct EndSessionsCommand<People: PersonLookup>: AsyncParsableCommand {
     package static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "end", abstract: "End a person's sessions in this region, and the sessions derived from them.",
+            commandName: "end", abstract: "End a person's sessions, and the sessions derived from them.",
             discussion: """
                 The person can sign in again, so disable their account at the provider first. On a node, this ends \
                 their sessions in all accounts. From another machine it needs the right conclave:EndSignInSessions, \
                 and ends those in your account. Grants and access keys keep working; for somebody who leaves, use \
                 'conclave access offboard'.
+
+                The regions that share the account end the sessions too. If one has not confirmed that, the command \
+                names it, and the exit status is 1.
 
                 If they have no session, the exit status is 0 only if this region knows them from a grant, a request \
                 or a recorded sign-in. From another machine, that check needs the right conclave:DescribePerson.
@@ -36,30 +39,35 @@ package struct EndSessionsCommand<People: PersonLookup>: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let (result, scope): (EndSessionsResponse, String)
+        let (result, regions, scope): (EndSessionsResponse, RegionConfirmation, String)
         let transport = try options.connect()
         switch transport {
         case .adminSocket(let node):
             result = try node.send(EndSessionsByNameRequest(name: person))
+            regions = node.confirmation(
+                of: EndSessionsInRegionsRequest(subject: nil, name: person), in: result.otherRegions)
             scope = "in this region"
         case .api(let client):
-            result = try await endRemotely(client)
+            (result, regions) = try await endRemotely(client)
             scope = "in your account in this region"
         }
         let name = person.asOneLine
-        guard result.endedSessions > 0 else {
-            let failure = await unknownPersonFailure(asking: transport)
+        let endedCount = result.endedSessions + regions.endedSessions
+        guard endedCount > 0 else {
+            let failure = regions.isRepeat ? nil : await unknownPersonFailure(asking: transport)
             let hint =
                 result.similarNames.map { "Did you mean \($0.joined(separator: " or ").asOneLine)?" }
                 ?? "'conclave sign-in sessions' lists those who have."
-            return try result.report("Nobody called '\(name)' has a session \(scope). \(hint)", failure: failure)
-                .print(as: options.format)
+            return try result.report(
+                "Nobody called '\(name)' has a session \(scope). \(hint)", regions: regions, failure: failure
+            )
+            .print(as: options.format)
         }
         let people = result.people ?? []
         let description =
             people.isEmpty || people == [person] ? name : "\(name) (\(people.joined(separator: ", ").asOneLine))"
         try result.report(
-            "Ended \(result.endedSessions.counted("session")) of \(description), and all derived sessions."
+            "Ended \(endedCount.counted("session")) of \(description), and all derived sessions.", regions: regions
         )
         .print(as: options.format)
         // Offboarding refuses a name that the provider has not verified, but takes every session name.
@@ -85,7 +93,7 @@ package struct EndSessionsCommand<People: PersonLookup>: AsyncParsableCommand {
         return nil
     }
 
-    private func endRemotely(_ client: APIClient) async throws -> EndSessionsResponse {
+    private func endRemotely(_ client: APIClient) async throws -> (EndSessionsResponse, RegionConfirmation) {
         let response = try await client.call(EndSignInSessions.name, of: "Conclave") { $0.member("Person", person) }
         let answer = try client.successBody(of: response, to: EndSignInSessions.name)
         func list(_ name: String) -> [String]? {
@@ -94,8 +102,12 @@ package struct EndSessionsCommand<People: PersonLookup>: AsyncParsableCommand {
         guard let count = answer["EndedSessions"]?.integer(in: 0...Int.max) else {
             throw CommandFailure("the answer cannot be read; run the same release of conclave as the cluster")
         }
-        return EndSessionsResponse(
+        let result = EndSessionsResponse(
             endedSessions: count, otherRegions: list("OtherRegions") ?? [], similarNames: list("SimilarNames"),
             people: list("People"))
+        let noAnswer = CommandFailure("the node runs an older release")
+        return (
+            result, RegionConfirmation(answer) ?? RegionConfirmation(failure: noAnswer, regions: result.otherRegions)
+        )
     }
 }

@@ -82,6 +82,21 @@ struct EndSessionsBySubjectRequest: AdminRequest {
     }
 }
 
+/// Has the regions that share the accounts end a person's sessions too. Each region records what it has ended.
+struct EndSessionsInRegionsRequest: AdminRequest {
+    let subject: String?
+    let name: String?
+
+    static let path = ["signIn", "_0", "endInRegions"]
+    static let impact = AdminImpact.intended
+    var auditFields: AuditFields? { nil }
+
+    func answer(on node: NodeContext) async throws -> RegionConfirmation {
+        guard (subject == nil) != (name == nil) else { throw CommandFailure("give either a subject or a name") }
+        return try await RevocationQuery(endedPerson: .init(subject: subject, name: name)).answer(on: node)
+    }
+}
+
 extension EndSessionsResponse {
     fileprivate init(endedSessions: Int, on node: NodeContext) throws {
         self.init(endedSessions: endedSessions, otherRegions: try node.store.pairedClusters().map(\.name))

@@ -65,14 +65,21 @@ package enum SignInCommands {
 }
 
 extension EndSessionsResponse {
-    func report(_ sentences: String, failure: CommandFailure? = nil) -> CommandReport {
-        var text = sentences + "\n"
-        if !otherRegions.isEmpty {
+    /// - Parameter regions: The regions that were asked to end the sessions too.
+    func report(_ sentences: String, regions: RegionConfirmation = .init(), failure: CommandFailure? = nil)
+        -> CommandReport
+    {
+        var text = sentences + "\n" + regions.text
+        let askedRegions = regions.confirmed + regions.unconfirmed.compactMap(\.region)
+        if case let rest = otherRegions.filter({ !askedRegions.contains($0) }), !rest.isEmpty {
             text +=
-                "Each region has its own sessions. Repeat this command on a node of: \(otherRegions.joined(separator: ", "))\n"
+                "Each region has its own sessions. Repeat this command on a node of: \(rest.joined(separator: ", "))\n"
                 + OtherRegionAdvice.ifDown + "\n"
         }
-        return CommandReport(self, verbatim: ColouredText(text), failure: failure)
+        let failures = [failure, regions.failure].compactMap { $0?.description }
+        return CommandReport(
+            regions.adding(to: self), verbatim: ColouredText(text),
+            failure: failures.isEmpty ? nil : CommandFailure(failures.joined(separator: "\nAlso, ")))
     }
 }
 
@@ -84,15 +91,21 @@ package enum OtherRegionAdvice {
 }
 
 extension QueryTransport {
-    /// Ends the sessions of the person with this `sub` claim, and returns their number.
+    /// Ends the sessions of the person with this `sub` claim, also in the regions that share the accounts and answer.
+    /// Returns their number.
     package func endSessions(ofSubject subject: String) async throws -> Int {
         switch self {
-        case .adminSocket(let node): return try node.send(EndSessionsBySubjectRequest(subject: subject)).endedSessions
+        case .adminSocket(let node):
+            let local = try node.send(EndSessionsBySubjectRequest(subject: subject))
+            let request = EndSessionsInRegionsRequest(subject: subject, name: nil)
+            return local.endedSessions + node.confirmation(of: request, in: local.otherRegions).endedSessions
         case .api(let client):
             let answer = try await client.call(EndSignInSessions.name, of: "Conclave", isIdempotent: true) {
                 $0.member("Subject", subject)
             }
-            return try answer.successBody()["EndedSessions"]?.integer(in: 0...Int.max) ?? 0
+            let body = try answer.successBody()
+            return (body["EndedSessions"]?.integer(in: 0...Int.max) ?? 0)
+                + (RegionConfirmation(body)?.endedSessions ?? 0)
         }
     }
 }

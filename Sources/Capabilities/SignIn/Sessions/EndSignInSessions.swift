@@ -1,19 +1,20 @@
 internal import API
 internal import AuditRecords
 internal import JSON
-internal import LMDB
+internal import Operator
 internal import State
 
 extension Service {
     static let endSignInSessions = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [EndSignInSessions.self],
         writeMode: .afterBarrier, answersWritesEarly: true,
-        recordedParameters: RecordedParameters("Person Subject"), secretMembers: [], requiredComponents: []
+        recordedParameters: RecordedParameters("Person Subject"), secretMembers: [],
+        requiredComponents: [AdminQueryContext.self]
     ).servingFailover()
 }
 
-/// Ends a person's sessions in the roles of the caller's account, and all sessions derived from them. Only an operator
-/// can do this across accounts.
+/// Ends a person's sessions in the roles of the caller's account, and all sessions derived from them, here and in the
+/// regions that share the account. Only an operator can do this across accounts.
 enum EndSignInSessions: Operation {
     static let name = "EndSignInSessions"
     static let cost = CostClass.revocation
@@ -24,6 +25,8 @@ enum EndSignInSessions: Operation {
         /// Any name that the provider sent.
         let person: String?
 
+        var selection: RevocationQuery.Person { .init(subject: subject, name: person) }
+
         init(reading members: inout Members) {
             subject = members.optional("Subject", StringShape(1...255))
             person = members.optional("Person", StringShape(1...255))
@@ -31,10 +34,7 @@ enum EndSignInSessions: Operation {
     }
 
     private struct Matches: Sendable {
-        /// Session names, keyed by ``Person/subjectDigest``. Includes people who have chosen a role but not yet
-        /// redeemed the code.
-        var people: [[UInt8]: String] = [:]
-        var sessionCount = 0
+        let found: SessionMatches
         var similarNames: [String]?
         var otherRegions: [String] = []
     }
@@ -52,13 +52,20 @@ enum EndSignInSessions: Operation {
         }
         .flatMap {
             matches throws(APIError) in
-            for name in matches.people.values.sorted() { call.state.audit?.add { $0.add(.detail, "person=\(name)") } }
+            let names = matches.found.people.values.map(\.name).sorted()
+            for name in names { call.state.audit?.add { $0.add(.detail, "person=\(name)") } }
             // Only people who were found are proposed, so an unknown name adds no row to the state.
-            return try endSessions(Array(matches.people.keys)[...], call).map {
+            return try endSessions(Array(matches.found.people.keys)[...], call).flatMap {
+                matches.otherRegions.isEmpty
+                    ? .now(RegionConfirmation())
+                    : RevocationQuery(endedPerson: input.selection).answer(
+                        for: call, target: input.person, isFound: !names.isEmpty)
+            }.map { confirmation in
                 ClosureOutput { json in
-                    json.member("EndedSessions", Int64(matches.sessionCount))
+                    json.member("EndedSessions", Int64(matches.found.sessionCount))
+                    if !matches.otherRegions.isEmpty { confirmation.write(to: &json) }
                     guard input.person != nil else { return }
-                    json.array("People", matches.people.values.sorted()) { $0.string($1) }
+                    json.array("People", names) { $0.string($1) }
                     json.array("OtherRegions", matches.otherRegions) { $0.string($1) }
                     if let names = matches.similarNames { json.array("SimilarNames", names) { $0.string($1) } }
                 }
@@ -70,23 +77,10 @@ enum EndSignInSessions: Operation {
         throws
         -> Matches
     {
-        var matches = Matches(otherRegions: try store.pairedClusters().map(\.name))
-        try store.environment.read { txn in
-            let prefix = SignInSession.key(input.subject.map(Person.subjectDigest(ofSubject:)) ?? [])
-            try store.scan(prefix, in: txn) { _, session in
-                if session.role.account == account, now < session.endsAt,
-                    input.person.map(session.person.hasName) ?? true
-                {
-                    matches.people[session.person.subjectDigest] = session.person.name
-                }
-                return .continue
-            }
-        }
-        for prefix in matches.people.keys {
-            matches.sessionCount += try store.signIn.sessions(at: now, prefix: prefix) { $0.role.account == account }
-                .count
-        }
-        if let name = input.person, matches.people.isEmpty {
+        var matches = Matches(
+            found: try SessionMatches.byAccount(of: input.selection, in: [account], at: now, store)[account] ?? .init(),
+            otherRegions: try store.pairedClusters().map(\.name))
+        if let name = input.person, matches.found.people.isEmpty {
             matches.similarNames = try store.signIn.names(similarTo: name, in: account, at: now)
         }
         return matches

@@ -35,6 +35,10 @@ extension AuditFields {
         add(.caller, caller.arn)
         add(.callerID, caller.userID)
         add(.accessKey, caller.accessKeyID)
+        // A second value, so that a search for a key finds its sessions through the files' index.
+        guard let source = caller.session?.longTermKey else { return }
+        add(.accessKey, source.id)
+        if source.account != caller.account { add(.detail, "sourceAccount=\(source.account)") }
     }
 
     package mutating func add(job: CIJob?) {

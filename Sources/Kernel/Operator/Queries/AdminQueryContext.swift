@@ -2,7 +2,7 @@ internal import API
 
 /// Gives admin query operations access to their node. Each node has one.
 package final class AdminQueryContext: Component {
-    let node: NodeContext
+    package let node: NodeContext
 
     package init(on node: NodeContext) { self.node = node }
 

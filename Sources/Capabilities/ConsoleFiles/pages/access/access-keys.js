@@ -9,6 +9,7 @@ import { attempt } from "../ui/problem.js";
 import { hiddenValue, revealer } from "../ui/reveal.js";
 import { revokeKeyButton } from "./key-revocation.js";
 import { lastUse, loadUse } from "./key-use.js";
+import { unconfirmedRegions } from "./other-regions.js";
 import { askForToken } from "./token-dialog.js";
 
 /** The age in days at which security audits usually require a key to be replaced. */
@@ -48,8 +49,13 @@ function actions(key, arn) {
   const options = (action) => ({ of: AccessKeyId, needs: [`iam:${action}`, arn] });
   const activate = () => iam("UpdateAccessKey", { UserName, AccessKeyId, Status: "Active" });
   const content = h("p", "Calls signed with this key are refused at once, and the key's sessions end.");
-  const change = () => iam("DeleteAccessKey", { UserName, AccessKeyId });
-  const deletion = { title: `Delete ${AccessKeyId}?`, content, label: "Delete", tone: "bad", change, done: "The key is deleted." };
+  const done = h("span");
+  async function change() {
+    await iam("DeleteAccessKey", { UserName, AccessKeyId });
+    const regions = await unconfirmedRegions();
+    done.textContent = [`The key is deleted${regions.length ? " here" : ""}.`, ...regions].join(" ");
+  }
+  const deletion = { title: `Delete ${AccessKeyId}?`, content, label: "Delete", tone: "bad", change, done };
   return rowActions(
     Status === "Active"
       ? revokeKeyButton(key, arn)

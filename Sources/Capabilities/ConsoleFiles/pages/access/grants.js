@@ -8,6 +8,7 @@ import { attempt } from "../ui/problem.js";
 import { deleteRoleIfUnused, removePolicyGrant } from "./grant-iam.js";
 import { editGrant, grantButton, managedNotice, needsFor } from "./grant.js";
 import { identityLink } from "./names.js";
+import { unconfirmedRegions } from "./other-regions.js";
 import { matches, searchable } from "./search.js";
 import { accessText, durationText, RIGHTS, scopeOf } from "./terms.js";
 
@@ -81,7 +82,8 @@ function revokeButton(grant) {
   async function change() {
     const remaining = await remove(grant);
     const roleNote = isRepository(grant) && (await cleanUpRole(grant));
-    fill(done, "The grant is revoked.", roleNote, remaining.map((text) => ` ${text}`));
+    const regions = await unconfirmedRegions();
+    fill(done, `The grant is revoked${regions.length ? " here" : ""}.`, roleNote, [...regions, ...remaining].map((text) => ` ${text}`));
   }
   const content = [
     managedNotice(grant),

@@ -5,6 +5,7 @@ import { ask, button } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { ago, facts, quiet, time } from "../ui/layout.js";
 import { lastUse, loadUse } from "./key-use.js";
+import { requireConfirmed, unconfirmedRegions } from "./other-regions.js";
 import { rightsList, rightsOf } from "./user-rights.js";
 
 /** @typedef {{ UserName: string, AccessKeyId: string, CreateDate: string }} Key */
@@ -22,10 +23,13 @@ async function confirmRevocation({ UserName, AccessKeyId, CreateDate }, userARN)
     h("small", "Uses are recorded hourly and for this region only, so the key may be in use now."),
     h("p", "Calls with this key or its token are refused at once, in every environment, and the key's sessions end."),
     rightsList(UserName, rights),
-    h("p", `${advice} The audit trail lists its calls. If they include AssumeRole, search for the role too.`),
+    h("p", `${advice} The audit trail lists its calls, and those of its sessions.`),
     quiet("A running program keeps the values that it has read. The user, its grants and its other key stay."),
   ];
-  const change = () => iam("UpdateAccessKey", { UserName, AccessKeyId, Status: "Inactive" });
+  async function change() {
+    await iam("UpdateAccessKey", { UserName, AccessKeyId, Status: "Inactive" });
+    requireConfirmed(await unconfirmedRegions());
+  }
   const done = `The key is revoked. ${advice}`;
   ask({
     title: `Revoke ${AccessKeyId}?`,

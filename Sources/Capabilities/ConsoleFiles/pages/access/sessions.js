@@ -7,6 +7,7 @@ import { h } from "../ui/dom.js";
 import { ago, badge, card, count, quiet, rowActions, table } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
 import { principalName } from "./names.js";
+import { requireConfirmed } from "./other-regions.js";
 import { matches, searchable } from "./search.js";
 
 /** Maximum pages to load; each holds 1,000 sessions. */
@@ -45,12 +46,12 @@ function endButton(sessions) {
   const [{ person, subject }] = sessions;
   const own = sessions.filter(({ role }) => accountOf(role) === ownAccount());
   const content = [
-    h("p", `This ends ${count(own.length, "session")} in this account and region at once, with all derived sessions.`),
+    h("p", `This ends ${count(own.length, "session")} in this account and region at once, with all derived sessions. Regions that share the account end theirs too.`),
     session.arn.includes(":assumed-role/") && session.arn.endsWith(`/${person}`) && h("p", h("strong", "You will be signed out too.")),
     own.length < sessions.length && h("p", "To end the sessions in other accounts, an operator runs ", h("code", "conclave sign-in end"), "."),
     quiet("The person can sign in again, unless you first disable their account at the provider."),
   ];
-  const change = () => conclave("EndSignInSessions", { Subject: subject });
+  const change = () => conclave("EndSignInSessions", { Subject: subject }).then(requireConfirmed);
   const question = { title: `End the sessions of ${person}?`, content, label: "End sessions", tone: "bad", change, done: "The sessions have ended." };
   return own.length > 0 && button("End sessions", () => ask(question), { of: `of ${person}`, needs: ["conclave:EndSignInSessions", "*"] });
 }

@@ -15,6 +15,7 @@ export const conclave = {
   CheckStandby: "checked whether a standby region is ready",
   CompleteInvocation: "reported the result of a function",
   CompareSecretAccess: "checked who would gain access by a copy",
+  ConfirmRevocation: "checked whether other regions have a revocation",
   CreateAccessRequest: {
     pattern: "asked for {right}{duration}",
     right: "asked for {right}{duration}",

@@ -1,14 +1,14 @@
-internal import CommandLine
 internal import FoundationEssentials
 internal import Synchronization
 
-/// The ``TrailQuestion``s that wait on this node for the link to their region. Thread-safe.
-package final class TrailQuestionQueue: Sendable {
+/// The questions of one kind that wait on this node for the link to their region. Questions and answers are JSON.
+/// Thread-safe.
+package final class RegionQuestionQueue: Sendable {
     private struct Waiting {
         let region: String
         let json: Data
         var dueAt = ContinuousClock.now
-        var answer: TrailQuestion.Answer?
+        var answer: Data?
     }
 
     private struct Contents {
@@ -23,22 +23,23 @@ package final class TrailQuestionQueue: Sendable {
 
     private let contents = Mutex(Contents())
 
+    /// - Returns: Nil if the region has not answered in time.
     /// - Throws: If this node has no working link to the region.
-    func ask(_ region: String, _ question: TrailQuestion) async throws -> TrailQuestion.Answer {
-        let waiting = Waiting(region: region, json: try JSONEncoder().encode(question))
-        contents.withLock { $0.questions[question.id] = waiting }
-        defer { contents.withLock { $0.questions[question.id] = nil } }
-        let deadline = ContinuousClock.now + question.answerTimeout
+    func ask(_ region: String, _ json: Data, timeout: Swift.Duration) async throws -> Data? {
+        let id = UInt64.random(in: .min ... .max)
+        contents.withLock { $0.questions[id] = Waiting(region: region, json: json) }
+        defer { contents.withLock { $0.questions[id] = nil } }
+        let deadline = ContinuousClock.now + timeout
         while .now < deadline {
-            let (answer, polledAt) = contents.withLock { ($0.questions[question.id]?.answer, $0.polledAt[region]) }
+            let (answer, polledAt) = contents.withLock { ($0.questions[id]?.answer, $0.polledAt[region]) }
             if let answer { return answer }
             guard let polledAt, .now - polledAt < Self.linkTimeout else { throw NodeUnreachable() }
             try await Task.sleep(for: .milliseconds(10))
         }
-        return TrailQuestion.Answer(finding: .timedOut)
+        return nil
     }
 
-    /// Returns the question that is most overdue, as JSON.
+    /// Returns the question that is most overdue.
     package func nextQuestion(for region: String) -> (id: UInt64, json: [UInt8])? {
         contents.withLock { contents in
             let now = ContinuousClock.now
@@ -50,9 +51,9 @@ package final class TrailQuestionQueue: Sendable {
         }
     }
 
-    /// Ignores a response that is no answer, such as the empty one of a search that still runs.
+    /// After an empty response, such as that of a search that still runs, the question is sent again.
     package func receive(_ response: [UInt8], to id: UInt64) {
-        guard let answer = try? JSONDecoder().decode(TrailQuestion.Answer.self, from: Data(response)) else { return }
-        contents.withLock { $0.questions[id]?.answer = answer }
+        guard !response.isEmpty else { return }
+        contents.withLock { $0.questions[id]?.answer = Data(response) }
     }
 }
