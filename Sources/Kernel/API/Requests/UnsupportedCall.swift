@@ -1,3 +1,4 @@
+internal import Encodings
 internal import HTTPServer
 
 /// A well-formed call from an AWS client to an operation or service that Conclave does not implement.
@@ -43,7 +44,7 @@ struct UnsupportedCall: Sendable {
             if case .otherProtocol = routingFailure, offeredService != nil { return nil }
             guard let target = request.header("x-amz-target") else { return nil }
             format = .json
-            operation = target.split(separator: ".").last.map(String.init)
+            operation = target.redactingTokens.split(separator: ".").last.map(String.init)
         case .noOperation:
             // Among Conclave's services, only those that use REST select an operation by its path.
             guard case .rest = offeredService?.format ?? .rest else { return nil }

@@ -64,7 +64,9 @@ package struct SecretGrant {
 
     /// The digest distinguishes patterns that differ only in case, or in characters that a policy name cannot contain.
     package var policyName: String {
-        let slug = pattern.text.split { !$0.isLetter && !$0.isNumber }.joined(separator: "-").prefix(64)
+        // The trail would no longer recognize a token once its dots are hyphens.
+        let words = pattern.text.redactingTokens.split { !$0.isLetter && !$0.isNumber }
+        let slug = words.joined(separator: "-").prefix(64)
         return [
             "conclave", access.rawValue, String(slug),
             String(SHA256.hash(pattern.text.utf8.span.bytes).hex.prefix(16)),
