@@ -1,4 +1,4 @@
-"""A read that was part of a batch is found under the name of the single call."""
+"""A read that was part of a batch or of another call is found under the name of the single call."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import shutil
 import pytest
 
 from support.audit import AUDITED, records
+from support.functions import call
 from support.launched import program_variables
 from support.manual import Terminal, blocks
 from support.running import running_node
@@ -66,6 +67,33 @@ def test_lookup_by_the_single_calls_name_finds_batches(server, single, batch, na
     assert found in batches and {event["EventName"] for event in batches} == {batch}
     exported = {record["eventID"]: record for record in records(server, "--action", single)}
     assert exported[found["EventId"]]["eventName"] == json.loads(found["CloudTrailEvent"])["eventName"] == batch
+
+
+@pytest.mark.skipif(not shutil.which("jq"), reason="jq is missing: apt-get install jq")
+def test_every_call_that_reads_a_value_is_found(tmp_path):
+    with running_node(tmp_path / "node", options=AUDITED) as node:
+        sm, ssm = node.client(), node.client(service="ssm")
+        sm.create_secret(Name="db", SecretString="1")
+        ssm.put_parameter(Name="/db", Value="1", Type="SecureString")
+        reference = "/aws/reference/secretsmanager/db"
+        sm.get_secret_value(SecretId="db")
+        sm.batch_get_secret_value(SecretIdList=["db"])
+        call(node, "PlanRotation", SecretId="db")
+        for name in (reference, "/db"):
+            ssm.get_parameter(Name=name, WithDecryption=True)
+            ssm.get_parameters(Names=[name], WithDecryption=True)
+        ssm.get_parameter_history(Name="/db", WithDecryption=True)
+        reads = [record for record in records(node) if "versionsRead" in record["additionalEventData"]]
+        of_secret = [record for record in reads if ":secret:" in json.dumps(record["resources"])]
+        assert (len(reads), len(of_secret)) == (8, 5)
+
+        for action in ("GetSecretValue", "secretsmanager:GetSecretValue"):
+            assert records(node, "--action", action) == of_secret
+        assert len(look_up(node, "EventName", "GetSecretValue")) == len(of_secret)
+        (command,) = blocks("docs/run/audit.md", "Filter for reads")
+        lines = Terminal(tmp_path, CONCLAVE_DATA_DIR=str(node.data)).run(command).splitlines()
+        names = [name_of(line.split("\t")[2]) for line in lines]
+        assert (names.count("db"), names.count("/db")) == (5, 3)
 
 
 @pytest.mark.skipif(not shutil.which("jq"), reason="jq is missing: apt-get install jq")

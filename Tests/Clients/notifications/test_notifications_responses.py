@@ -104,6 +104,16 @@ def test_refused_request_is_redacted_and_blocks_no_other(own_node, receiver, pro
     wait_for_no_finding(own_node, "notification-refused")
 
 
+@pytest.mark.parametrize("kind", ["webhook", "slack", "teams"])
+def test_token_in_a_reason_is_cut(own_node, receiver, provider, kind):
+    enable(own_node, provider)
+    scene = OnRequest(own_node, provider)
+    scene.person.request(scene.api, Reason=f"conclave-app-v1.{'K' * 20}.{'s' * 40}.AAAA fails")
+    receiver.add_to(own_node, kind=kind)
+    posted = wait_for(lambda: [post for post in receiver.posts if "K" * 20 in str(post.json)], SECONDS, "the request")
+    assert "ssss" not in str(posted[0].json)
+
+
 def test_event_that_is_refused_in_every_form_is_dropped_and_tried_again(own_node, receiver):
     receiver.refused_text = b"secret-expired"
     arn = create_expired(own_node, "old")

@@ -82,6 +82,25 @@ def test_one_check_prints_all_that_a_new_administrator_lacks(database: Database)
 
 
 @LONG
+@pytest.mark.parametrize("gap", ["  ", "\n", "\u200b"], ids=["spaces", "line break", "invisible"])
+def test_no_statement_is_advised_that_a_message_would_alter(database: Database, gap: str) -> None:
+    current, administrator = database.new_user(), bare_administrator(database)
+    if database.kind == "postgresql":
+        role = f'"odd{gap}{secrets.token_hex(2)}"'
+        database.sql(f"CREATE ROLE {role}", f"GRANT {role} TO {current['username']}")
+    else:
+        database.sql(f"GRANT SELECT ON `odd{gap}name`.* TO {current['username']}")
+    for _ in range(3):
+        message = invoke_action(database, "check", "alternating", current, administrator=administrator)
+        if not (found := re.search(r"As a superuser, run: (.*); Then check again", message)):
+            break
+        assert "odd" not in found[1], message
+        database.sql(*found[1].split("; "))
+    # PostgreSQL's clone becomes a member of the user, so the administrator needs no right to the user's roles.
+    assert message.startswith(CHECKED) if database.kind == "postgresql" else "Grant it by hand" in message, message
+
+
+@LONG
 def test_second_administrator_gets_rights_on_the_clone_too(database: Database) -> None:
     current = rotate(database, "alternating", database.new_user())
     assert len(follow_advice(database, current, bare_administrator(database))) == 1

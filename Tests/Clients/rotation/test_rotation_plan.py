@@ -7,7 +7,8 @@ import json
 import pytest
 
 from support.audit import wait_for_records
-from support.functions import call, command
+from support.denials import signed_call
+from support.functions import call, command, register, user_clients
 from support.marks import LONG
 from support.node import new_name, new_value
 from support.secret_cli import deny, granted_user, make_folder
@@ -82,6 +83,37 @@ def test_copies_are_refused_as_far_as_the_caller_may_read_them(node, sm, cli):
     assert "one JSON secret" in refusal and "one JSON secret" not in cli.refusal("rotate", name, "--yes")
     deny(node, reader, "GetSecretValue", name)
     assert "GetSecretValue" in cli.as_identity(reader).refusal("rotate", name, "--tls", "off")
+
+
+def test_values_of_siblings_stay_with_their_readers(node, sm):
+    siblings = {"DB_HOST": "hidden.invalid", "DB_USER": "hidden_user", "DB_NAME": "hidden_name"}
+    folder = make_folder(sm, {**siblings, "DB_PASSWORD": PASSWORD})
+    name = folder + "DB_PASSWORD"
+    planned = plan(node, name, Engine="postgres")["Function"]
+    function = register(node, f"conclave.{planned['Kind']}", variables=planned["Variables"])
+    rules = {"AutomaticallyAfterDays": 30}
+    sm.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False)
+    assert plan(node, name)["Login"]["User"] == "hidden_user"
+
+    for sibling, value in siblings.items():
+        reader = granted_user(node, read=folder)
+        deny(node, reader, "GetSecretValue", folder + sibling)
+        for options, status in (({}, "unchanged"), ({"Host": "x.invalid"}, "refused"), ({"Tls": "off"}, "refused")):
+            answer = signed_call(node, reader.credentials, "conclave", "PlanRotation", {"SecretId": name, **options})
+            assert answer.json["Status"] == status and value.encode() not in answer.body, answer.body
+
+    viewer = user_clients(node, "lambda:Get*", "lambda:List*")("lambda")
+    shown = [viewer.get_function(FunctionName=function), viewer.get_function_configuration(FunctionName=function)]
+    shown += [
+        viewer.list_versions_by_function(FunctionName=function),
+        *viewer.get_paginator("list_functions").paginate(),
+    ]
+    assert "hidden" not in str(shown) and shown[1]["Environment"]["Variables"]["LOGIN_SHAPE"] == "password"
+    editor = user_clients(node, "lambda:Get*", "lambda:UpdateFunctionConfiguration")("lambda")
+    assert editor.get_function_configuration(FunctionName=function)["Environment"]["Variables"] == planned["Variables"]
+
+    sm.delete_secret(SecretId=folder + "DB_USER", RecoveryWindowInDays=7)
+    assert plan(node, name, Tls="off")["Status"] != "refused"
 
 
 @LONG
