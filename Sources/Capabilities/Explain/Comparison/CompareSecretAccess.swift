@@ -22,6 +22,7 @@ enum CompareSecretAccess: Operation {
     static let name = "CompareSecretAccess"
     static let cost = CostClass.query
     static let isReadOnly = true
+    static let isAuditedAsRead = true
     static let isSelfAuthorizing = true
 
     struct Copy: InputStructure {
