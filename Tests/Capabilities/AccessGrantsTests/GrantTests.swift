@@ -1,6 +1,7 @@
 import Testing
 
 @testable import AccessGrants
+@testable import Explain
 @testable import Identities
 
 @Suite("Predefined grants")

@@ -40,16 +40,17 @@ struct GrantWarningTests {
     }
 
     @Test(
-        "a bypass of an approval is reported in either order",
+        "a bypass that the grants do not prove is reported in either order",
         arguments: [
-            ("t read a/b x", "t read a/*", true), ("t read a/b x", "t write a/b", true),
-            ("t write ssm:/a x", "t admin *", true), ("t read a/*/key x", "t read a/b/*", true),
-            ("t read h/ann/k x", "t read h/${aws:userid}/*", true), ("t read a/b x", "t read a/* y", true),
+            ("t read a/b x", "all read a/*", true), ("t read a/b x", "all write a/b", true),
+            ("t write ssm:/a x", "all admin *", true), ("t read a/*/key x", "all read a/b/*", true),
+            ("t read h/ann/k x", "t read h/${aws:userid}/*", true), ("t read a/b x", "all read a/* y", true),
             ("t read a/b x", "all read a/b", true), ("t admin * x", "all admin *", true),
-            ("t read a/b x", "some read a/*", false), ("t read a/b x", "t read a/* x", false),
-            ("t read a/* x", "t read a/b", false), ("t write a/b x", "t read a/*", false),
-            ("t read ssm:/a x", "t read *", false), ("t read a/b x", "t read a/bc*", false),
-            ("t admin * x", "t write *", false), ("t read a/b x", "t read a/b y", false),
+            ("t read a/b x", "some read a/*", false), ("t read a/b x", "all read a/* x", false),
+            ("t read a/* x", "all read a/b", false), ("t write a/b x", "all read a/*", false),
+            ("t read ssm:/a x", "all read *", false), ("t read a/b x", "all read a/bc*", false),
+            ("t admin * x", "all write *", false), ("t read a/b x", "t read a/b y", false),
+            ("t read a/b x", "t read a/*", false),
         ])
     func bypass(guarded: String, other: String, isReported: Bool) throws {
         let found = try warnings(aboutNew: grant(guarded), among: [grant(other)])
@@ -59,7 +60,7 @@ struct GrantWarningTests {
 
     @Test("an expired grant bypasses nothing")
     func expired() throws {
-        var wider = try grant("t read *")
+        var wider = try grant("all read *")
         wider.expiresAt = 10
         #expect(try warnings(aboutNew: grant("t read a x"), among: [wider]).isEmpty)
     }

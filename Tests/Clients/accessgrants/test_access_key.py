@@ -18,7 +18,7 @@ from support.identities import client_with_credentials, document
 from support.keys import outcome
 from support.manual import Terminal
 from support.marks import LONG
-from support.node import REPOSITORY, executable, new_name
+from support.node import ACCOUNT, REPOSITORY, executable, new_name
 from support.operator import conclave, refusal
 from support.waiting import wait_for
 
@@ -89,6 +89,22 @@ def test_the_advice_for_a_user_without_rights_works(node, user, tmp_path):
     connection = {name: text for name, text in node.client_environment().items() if name.startswith("AWS_")}
     Terminal(tmp_path, **connection).run(advice.replace("PATTERN", f"{folder}/db"))
     assert with_token(done.stdout, "secret", "get", f"{folder}/db").returncode == 0
+
+
+def test_policies_for_everybody_count_as_access(node, iam, user):
+    sm, own = node.client(), {"StringEquals": {"aws:PrincipalAccount": ACCOUNT}}
+    secret = sm.create_secret(Name=user, SecretString="x")["ARN"]
+    text = document("secretsmanager:GetSecretValue", Principal="*", Resource="*", Condition=own)
+    sm.put_resource_policy(SecretId=secret, ResourcePolicy=text)
+    trust = document("sts:AssumeRole", Principal={"AWS": "*"}, Condition=own)
+    role = iam.create_role(RoleName=user, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
+    try:
+        done = access(node, "key", "create", user)
+        assert with_token(done.stdout, "secret", "get", user).returncode == 0
+        assert secret in done.stderr and role in done.stderr and "no access" not in done.stderr
+    finally:
+        sm.delete_resource_policy(SecretId=secret)
+        iam.delete_role(RoleName=user)
 
 
 def test_create_prints_json(node, user):

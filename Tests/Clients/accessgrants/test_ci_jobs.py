@@ -154,6 +154,9 @@ def test_a_pinned_id_stays(node, job_issuer):
     assert [outcome(repository.assume, repository_id=id) for id in ("74", "75", None)] == ["ok", *["AccessDenied"] * 2]
     rows = [(row["kind"], row["branch"], row["repository_id"]) for row in repository.rows()]
     assert rows == [("repository", "main", "74")] * 2
+    assert not repository.change("grant", "--reset", "all")["changed"]
+    assert repository.change("grant", "--reset", "repository-id")["changed"]
+    assert outcome(repository.assume, repository_id="75") == "ok"
 
 
 def test_revoke_ends_the_rights_of_a_running_job(node, job_issuer):

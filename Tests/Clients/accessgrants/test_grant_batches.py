@@ -72,9 +72,8 @@ def test_grant_to_people_allows_batches(runner_server, provider, kind):
     if kind == "request":
         scene.approved(scene.pattern)
     else:
-        put_grant(
-            runner_server, Pattern=f"{scene.folder}*", **{kind.title(): scene.team if kind == "team" else person.email}
-        )
+        grantee = {kind.title(): scene.team if kind == "team" else person.email}
+        put_grant(runner_server, Pattern=f"{scene.folder}*", DurationSeconds=3_600, AcceptBypass=True, **grantee)
     assert_batches_only(runner_server, person.sm, scene.folder)
     assert explain(runner_server, person.email, BATCH, "*")["decision"] == "allowed"
 

@@ -151,28 +151,28 @@ def test_change_of_the_grant_or_of_the_team_ends_the_access(node, provider, scen
     assert [scene.approver.see(request)["EndedBy"] for request in (approved, pending)] == ["a change of its grant"] * 2
     assert "not waiting" in error_of(scene.approver.call("ApproveAccessRequest", RequestId=pending))[1]
     audit.wait_for_records(node, "AccessRequestClosed", "--access-request", approved)
-    done = conclave("access", "grant", "--team", scene.team, "--read", scene.pattern, **node.client_environment())
-    assert "requires approval" in refusal(done)
+    answer = call(node, None, "PutAccessGrant", Team=scene.team, Right="read", Pattern=scene.pattern)
+    assert "requires approval" in error_of(answer)[1]
 
 
 @pytest.mark.parametrize("output_format", ["text", "json"])
 def test_grant_and_revoke_say_that_they_end_approvals(node, scene, output_format):
     scene.approved()
     grant = ("--team", scene.team, "--read", scene.pattern, "--format", output_format)
-    ended = "Warning: all requests and approvals under the old grant have ended.\n"
     replaced = access(node, "grant", *grant, "--approvers", scene.approvers, "--max-duration", "2h")
-    assert ended in replaced.stderr
-    assert ended not in replaced.stdout
+    assert replaced.stderr == ""
+    assert ("under the old grant have ended" if output_format == "text" else '"replaced"') in replaced.stdout
     scene.approved()
     assert scene.person.read(scene.db) == "ok"
     revoked = access(node, "revoke", *grant)
-    assert ended in revoked.stderr
-    assert ended not in revoked.stdout
+    assert "Warning" not in revoked.stderr
+    ended = "requests and approvals have ended" if output_format == "text" else '"ended_approvals":true'
+    assert ended in revoked.stdout
     assert scene.person.read(scene.db) == DENIED
 
 
 def test_stale_read_honours_grants_but_no_approval(node, scene):
-    put_grant(node, Team=scene.team, Pattern=scene.api)
+    put_grant(node, Team=scene.team, Pattern=scene.api, AcceptBypass=True)
     request = scene.approved(scene.pattern)
     key = scene.person.credentials
 
@@ -266,7 +266,7 @@ def test_leader_whose_clock_is_behind_does_not_prolong_access(tmp_path, provider
         behind, others = cluster.leader_and_others()
         enable(behind, provider)
         scene = OnRequest(behind, provider)
-        put_grant(behind, Team=scene.team, Pattern=scene.api, DurationSeconds=200)
+        put_grant(behind, Team=scene.team, Pattern=scene.api, DurationSeconds=200, AcceptBypass=True)
         scene.approved(DurationSeconds=200)
         assert [scene.person.read(scene.db), scene.person.read(scene.api)] == ["ok", "ok"]
         for member in others:

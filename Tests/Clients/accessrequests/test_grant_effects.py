@@ -33,20 +33,18 @@ def listed_warnings(node, name):
 
 
 @LONG
-@pytest.mark.parametrize("order", [1, -1])
-def test_approval_under_a_wider_grant_is_reported_in_either_order(node, team, order):
+def test_list_warns_of_a_bypass_while_it_lasts(node, team):
     folder = new_folder(node, "key")
-    first, second = [(f"{folder}/*",), (f"{folder}/key", "--approvers", "leads")][::order]
+    put_grant(node, Team=team, Pattern=f"{folder}/key", Approvers="leads")
+    assert access(node, "grant", "--team", team, "--read", f"{folder}/*", "--for", "1h", "--yes").stderr == ""
     warning = f"can be bypassed: the grant of read on {folder}/* to the team {team} allows the same without approval"
-    assert access(node, "grant", "--team", team, "--read", *first).stderr == ""
-    assert warning in access(node, "grant", "--team", team, "--read", *second).stderr
     assert warning in access(node, "list").stderr
     call(node, None, "DeleteAccessGrant", Team=team, Right="read", Pattern=f"{folder}/*")
     assert listed_warnings(node, team) == ""
 
 
 @LONG
-def test_bypass_through_a_persons_team_or_a_role_is_reported(node, provider, team):
+def test_bypass_through_a_persons_team_or_a_written_policy_is_reported(node, provider, team):
     put_grant(node, Team=team, Pattern="a/*")
     person = Person(node, provider, team)
     assert team in access(node, "grant", "--person", person.email, "--read", "a/key", "--approvers", "leads").stderr
@@ -56,7 +54,10 @@ def test_bypass_through_a_persons_team_or_a_role_is_reported(node, provider, tea
     put_grant(node, Team=team + "2", Pattern="b/key", Approvers="leads")
     assert administer(node, "grant", "--group", team, "--role", team).stderr == ""
     warning = f"can sign in to the role {team}"
-    assert warning in access(node, "grant", "--role", team, "--read", "b/*").stderr
+    written = policy(
+        {"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "arn:aws:secretsmanager:*:*:secret:b/*"}
+    )
+    node.client(service="iam").put_role_policy(RoleName=team, PolicyName="written", PolicyDocument=written)
     assert warning in listed_warnings(node, team) and listed_warnings(node, team + "2") == ""
     assert f"{team}2 can be bypassed" in administer(node, "grant", "--group", team + "2", "--role", team).stderr
     put_grant(node, Person="ann@other.example", Pattern="b/key", Approvers="leads")
@@ -130,6 +131,8 @@ def test_unusable_list_of_approvers_makes_no_grant(node, team):
     ]:
         answer = call(node, None, "PutAccessGrant", Team=team, Right="admin", **members)
         assert answer.get("__type") == "ValidationException", members
+    own = call(node, None, "PutAccessGrant", Person="ann", Right="admin", ApproverPeople=["ann"], **hour)
+    assert "Nobody could approve" in json.dumps(own)
 
 
 def test_unverified_address_on_either_side_rules_out_an_approver(node, provider, team):
@@ -187,7 +190,7 @@ def test_sessions_end_with_the_approval_that_allowed_them(node, provider, cause)
     elif cause == "revoke":
         call(node, None, "DeleteAccessGrant", Team=scene.team, Right="admin")
     else:
-        put_grant(node, Team=scene.team, Right="admin", Approvers="others")
+        put_grant(node, Team=scene.team, Right="admin", Approvers="others", AcceptBypass=True)
     assert [outcome(client.list_secrets) for client in clients] == [ENDED, ENDED, "ok"]
     assert stale_statuses == [400, 200]
     approve_admin(node, scene)

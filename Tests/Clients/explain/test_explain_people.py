@@ -145,7 +145,7 @@ def test_list_shows_every_allow_of_the_shared_role(node, team):
     iam.put_role_policy(RoleName=ROLE, PolicyName="inline", PolicyDocument=policy(allow))
     managed = iam.create_policy(PolicyName="managed", PolicyDocument=policy(inverted))["Policy"]["Arn"]
     iam.attach_role_policy(RoleName=ROLE, PolicyArn=managed)
-    warning = access(node, "grant", "--role", ROLE, "--read", "listed/db").stderr
+    granted = access(node, "grant", "--role", ROLE, "--read", "listed/db").stdout
     iam.put_role_policy(RoleName=ROLE, PolicyName="limit", PolicyDocument=policy({**allow, "Effect": "Deny"}))
     secret = node.client().create_secret(Name="open", SecretString="x")["ARN"]
     everybody = allow_statement("*", READ, Condition={"StringEquals": {"aws:PrincipalAccount": ACCOUNT}})
@@ -158,7 +158,7 @@ def test_list_shows_every_allow_of_the_shared_role(node, team):
     assert f"policy managed: everything but iam:* on {inverted['Resource']}" in text
     assert f"policy {secret}: {READ}, under conditions" in text and f"role/{ROLE}" not in text
     assert "read listed/db" in text and "policy limit" not in text
-    assert "without approval" in text and "without approval" in warning
+    assert "without approval" in text and "Everybody who has a grant" in granted
     rows = json.loads(access(node, "list", "--format", "json").stdout)["grants"]
     assert {"inline", "managed"} <= {row["policy_name"] for row in rows if row.get("allows")}
 

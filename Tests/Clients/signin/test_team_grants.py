@@ -207,7 +207,10 @@ def test_wildcard_before_the_last_slash_does_not_open_the_folder_above(node, pro
 def test_grant_ends_by_itself_and_can_require_a_second_factor(node, provider, team):
     folder = new_folder(node, "db", "api")
     access(node, "grant", "--team", team, "--read", f"{folder}/api", "--require-mfa")
-    assert "revoke it first" in refused(node, "grant", "--team", team, "--read", f"{folder}/api")
+    assert "Already granted" in access(node, "grant", "--team", team, "--read", f"{folder}/api").stdout
+    assert "revoke it first" in str(
+        call(node, None, "PutAccessGrant", Team=team, Right="read", Pattern=f"{folder}/api")
+    )
     people = [Person(node, provider, team), Person(node, provider, team, amr=["otp"])]
     assert [person.read(f"{folder}/api") for person in people] == [DENIED, "ok"]
     access(node, "grant", "--team", team, "--read", f"{folder}/db", "--for", "1h")
@@ -269,7 +272,7 @@ def test_list_shows_every_kind_of_grant(node, team):
     assert administer(node, "grant", "--group", team, "--role", team).returncode == 0
     access(node, "grant", "--role", team, "--write", "ssm:/app/*")
     access(node, "grant", "--team", team, "--read", "app/*", "--approvers", "security", "--rotate-after")
-    assert "permanent" in access(node, "grant", "--team", team, "--admin", "--for", "8h").stderr
+    assert "permanent" in access(node, "grant", "--team", team, "--admin", "--for", "8h", "--yes").stderr
     rows = [line.split() for line in access(node, "list").stdout.splitlines() if team in line]
     assert rows[0][:4] == ["team", team, "everything", "admin"] and rows[0][4].endswith("Z")
     assert [" ".join(row) for row in rows[1:]] == [

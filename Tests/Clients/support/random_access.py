@@ -320,7 +320,10 @@ class RandomAccess:
         terms = [{}, {}, {"DurationSeconds": 3600}, {"DurationSeconds": 1}, {"RequireMfa": True}, *[on_request] * 3]
         for ((kind, name), pattern), term in zip(rng.sample(list(product(grantees, patterns)), len(terms)), terms):
             grant = {kind: name, "Pattern": pattern, "Right": rng.choice(["read", "write"]), **term}
-            put_grant(self.home, **grant)
+            answer = call(self.home, None, "PutAccessGrant", AcceptBypass=True, **grant)
+            if "Grant" not in answer:
+                assert "an approval could be bypassed" in str(answer), answer
+                continue
             if term.get("DurationSeconds") != 1:
                 self.grants.append({**grant, "Name": name})
         wait_for(lambda: sum("ExpiresAt" in row for row in self.listed_grants(HOME)) == 1, 30, "a grant to expire")
