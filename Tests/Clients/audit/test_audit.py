@@ -40,6 +40,7 @@ NO_PERMISSION_NEEDED = {
     "GetConsoleSession",
     "ListMissingRights",
     "CompareSecretAccess",
+    "ConfirmRevocation",
     "SearchSecrets",
 }
 READ_ONLY_PREFIXES = (

@@ -377,7 +377,7 @@ OTHERS = {
     "secretsmanager": """
         DescribeSecret GetRandomPassword GetResourcePolicy ListResourcePolicies ListSecretVersionIds ListSecrets ValidateResourcePolicy""",
     "conclave": """
-        CheckStandby CompareSecretAccess DescribeBackups DescribeRotationSchedule ListRunners ListSeals PlanRotation
+        CheckStandby CompareSecretAccess ConfirmRevocation DescribeBackups DescribeRotationSchedule ListRunners ListSeals PlanRotation
         DescribeFunctionRole DescribeGrantPolicy
         ApplyAccessGrant DescribePerson EditPolicyGrant ListExposedValues PlanAccessGrants
         DeleteAccessGrant ListAccessGrants PutAccessGrant ListRequestableAccess ListRequestableNames DescribeOwnAccess

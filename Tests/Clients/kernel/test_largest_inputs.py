@@ -80,6 +80,7 @@ CONCLAVE_INPUTS = {
         "limit": 2_000,
     },
     **dict.fromkeys(("DescribeSignIn", "EndConsoleSession", "RenewConsoleSession"), lambda stock: {}),
+    "ConfirmRevocation": lambda stock: {"RemovedGrant": text(2_048), "OffboardedNames": [text(300)] * 100},
     "EndSignInSessions": lambda stock: {"Subject": text(255)},
     **dict.fromkeys(
         ("PutAccessGrant", "DeleteAccessGrant"),

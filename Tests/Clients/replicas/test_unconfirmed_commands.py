@@ -37,6 +37,7 @@ INTENDED = {
     "EndApprovedAccessRequest": "access offboard",
     "EndSessionsByNameRequest": "sign-in end",
     "EndSessionsBySubjectRequest": "sign-in end",
+    "EndSessionsInRegionsRequest": "sign-in end",
     "RefreshProviderRequest": "operator provider refresh",
     "RemovePersonalGrantsRequest": "access offboard",
     "RemoveProviderKeysRequest": "access provider-keys --remove",

@@ -22,7 +22,7 @@ struct FailoverOperationsTests {
     @Test func `only the listed operations accept failover calls`() {
         let namesByService = [
             "conclave": """
-            AbandonRotation ApplyAccessGrant ApproveAccessRequest CompareSecretAccess
+            AbandonRotation ApplyAccessGrant ApproveAccessRequest CompareSecretAccess ConfirmRevocation
             CreateAccessRequest DeleteAccessGrant
             DenyAccessRequest DescribeOwnAccess DescribeRotation DescribeRotationSchedule DescribeSignIn EditPolicyGrant
             EndAccessRequest EndConsoleSession EndSignInSessions ExplainAccess GetStatus

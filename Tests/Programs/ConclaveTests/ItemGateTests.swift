@@ -13,7 +13,8 @@ struct ItemGateTests {
         let readers = "GetParameter GetParameterHistory GetParameters GetSecretValue ListTagsForResource PlanRotation"
         let scansAndWatches = "GetParametersByPath ListRequestableNames SearchParameters SearchSecrets WatchSecrets"
         let withoutItems = """
-            ApproveAccessRequest AssumeRole AssumeRoleWithWebIdentity CreateAccessRequest DenyAccessRequest
+            ApproveAccessRequest AssumeRole AssumeRoleWithWebIdentity ConfirmRevocation CreateAccessRequest
+            DenyAccessRequest
             DescribeOwnAccess EditPolicyGrant EndAccessRequest EndConsoleSession GetConsoleSession GetFederationToken
             GetSessionToken ListAccessRequests ListMissingRights ListRequestableAccess RenewConsoleSession
             """

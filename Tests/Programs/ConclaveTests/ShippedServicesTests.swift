@@ -16,7 +16,8 @@ struct ShippedServicesTests {
         let deciding = operations { $0.isSelfAuthorizing && !($0 is any ReadOperation.Type) }
         #expect(
             deciding == [
-                "conclave:ApproveAccessRequest", "conclave:CompareSecretAccess", "conclave:CreateAccessRequest",
+                "conclave:ApproveAccessRequest", "conclave:CompareSecretAccess", "conclave:ConfirmRevocation",
+                "conclave:CreateAccessRequest",
                 "conclave:DenyAccessRequest",
                 "conclave:DescribeFunctionRole", "conclave:DescribeGrantPolicy", "conclave:DescribeOwnAccess",
                 "conclave:EditPolicyGrant",
