@@ -89,8 +89,10 @@ extension Call {
             let fingerprint = attributes.fingerprint
             guard state.permit?.resourceFingerprint ?? fingerprint == fingerprint else { throw .accessChanged }
             var call = self
-            call.state.permit = Permit(
-                accountRevisions: state.permit?.accountRevisions ?? [], resourceFingerprint: fingerprint)
+            // A root may have no permit yet. One without account revisions would mark a restoration.
+            let basis = try services.authorizer.permissions(of: self).basis
+            let revisions = state.permit?.accountRevisions ?? [basis]
+            call.state.permit = Permit(accountRevisions: revisions, resourceFingerprint: fingerprint)
             return (call, attributes.policy)
         }
     }
