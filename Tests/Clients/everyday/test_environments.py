@@ -340,4 +340,4 @@ def test_calls_grow_linearly_and_need_only_a_grant(own_node, count):
     assert calls.pop("SearchSecrets") <= 3 * (count // 100 + 1)
     # A copy describes each target twice: it looks for deleted ones before its first write.
     per_secret = {"GetSecretValue": 3 * count, "DescribeSecret": 2 * count, "CreateSecret": count}
-    assert calls == {**per_secret, "ListMissingRights": 4}
+    assert calls == {**per_secret, "ListMissingRights": 3, "CompareSecretAccess": count // 100}
