@@ -33,9 +33,9 @@ UNIT_COUNTS = set(
     """audit-keep-days days recovery-days refresh-seconds restart-delay-seconds shutdown-grace-seconds timeout
     timeout-seconds""".split()
 )
-# Selections of names, and search filters.
+# Selections of names, search filters, and the options to reset.
 ADDITIVE = set(
-    "access-request account action folder outcome prefix principal read read-secret request-id secret write".split()
+    "access-request account action folder outcome prefix principal read read-secret request-id reset secret write".split()
 )
 PLAIN_ENDINGS = tuple(
     """-advertise -arn -bundle -bytes -claim -dir -directory -file -fingerprint -host -id -listen -mib -profile -region
@@ -174,7 +174,9 @@ def test_the_reference_calls_exactly_the_options_repeatable_that_take_a_second_v
         for name, option in declared(command, "option").items():
             if re.search("Repeatable|be repeated", argument_row(option)[1]):
                 assert option["isRepeating"], f"{path} --{name}"
-                assert path not in ("access grant", "access revoke") or name == "approver-person", f"{path} --{name}"
+                assert path not in ("access grant", "access revoke") or name in ("approver-person", "reset"), (
+                    f"{path} --{name}"
+                )
             elif option["isRepeating"] and option["shouldDisplay"]:
                 done = conclave(*path.split(), "--github=a/b", "--branch=c", "--read=r", f"--{name}=a", f"--{name}=b")
                 assert done.returncode == 64 and " once" in done.stderr, f"{path} --{name}"
