@@ -10,12 +10,14 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from types import SimpleNamespace
+from urllib.parse import unquote
 
 import pytest
 from botocore.exceptions import ClientError
 from looks import check_accessibility
 from playwright.sync_api import expect
 
+from support.app_tokens import Token, create_token
 from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.node import new_name, with_options
@@ -88,6 +90,33 @@ def download_export(console, label="Download"):
 
 
 @LONG
+def test_a_pasted_token_finds_its_key_and_reaches_no_url(console, node):
+    text = create_token(node)
+    token = Token.parse(text)
+    client_with_credentials(node, token.credentials, "sts").get_caller_identity()
+    sent = []
+    console.page.on("request", lambda request: sent.append(f"{request.url} {request.post_data}"))
+    console.load("audit").sign_in()
+    console.enter("Person", text)
+    console.press("Search")
+    console.assert_text("1 match since")
+    assert console.page.url.endswith(f"#/audit?person={token.key_id}")
+    for label in ("Secret", "Action"):
+        console.enter(label, text)
+    console.press("Search")
+    expect(console.control("Action", "combobox")).to_have_value(f"conclave-app-v1.{token.key_id}...")
+    assert token.secret[:12] not in unquote(console.page.url + "".join(sent))
+
+    # Every other page builds its URLs with these two functions.
+    tokens = [text, f"conclave-join-v1.{'s' * 86}", f"conclave-share-v1{'-ssss' * 14}"]
+    script = """async (tokens) => {
+        const { address, keepInAddress } = await import("/console/ui/layout.js");
+        return tokens.map((token) => (keepInAddress({ folder: token }), location.hash + address(token, { a: token, q: token })));
+    }"""
+    urls = unquote("".join(console.page.evaluate(script, tokens)))
+    assert urls.count("...") == 9 and token.secret[:12] not in urls and "ssss" not in urls
+
+
 def test_each_filter_narrows_the_search_and_persists_in_the_url(console, sample_records):
     console.load("audit").sign_in()
     console.enter("Secret", f"{sample_records.folder}/*")
