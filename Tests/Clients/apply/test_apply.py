@@ -68,7 +68,7 @@ def test_the_guide_works_as_printed(own_node, provider, secrets, tmp_path, monke
     apply(own_node, *write)
     assert apply(own_node, *check) == "The cluster matches the file.\n"
     assert apply(own_node, "--export").startswith("name: production\n")
-    assert "the file 'production' manages" in apply(own_node, "--export", "--name", "other")
+    assert apply(own_node, "--export", "--name", "other").startswith("name: other\n")
     rows = call(own_node, None, "ListAccessGrants")["Grants"]
     assert [row["ManagedBy"] for row in rows] == [["production"]] * 7
     assert "repository" in [row["Kind"] for row in rows]
@@ -84,7 +84,7 @@ def test_the_guide_works_as_printed(own_node, provider, secrets, tmp_path, monke
 
 
 @LONG
-def test_grants_take_effect_are_audited_once_and_are_pruned(node, provider, write):
+def test_grants_take_effect_are_audited_once_and_are_removed(node, provider, write):
     folder = new_folder(node, "db")
     team = new_name("team")
     file = write(grants=[{"team": team, "read": f"{folder}/"}])
@@ -92,7 +92,7 @@ def test_grants_take_effect_are_audited_once_and_are_pruned(node, provider, writ
     on_node(node, file, "--yes")
     person = Person(node, provider, team)
     assert person.read(f"{folder}/db") == "ok"
-    on_node(node, write(grants=[]), "--yes", "--prune")
+    on_node(node, write(grants=[]), "--yes")
     assert person.read(f"{folder}/db") == DENIED
     changes = [one["requestParameters"] for one in records(node, "--action", "ApplyAccessGrant") if team in str(one)]
     assert [list(change) for change in changes] == [["new"], ["old"]]
@@ -103,11 +103,11 @@ def test_caller_keeps_the_right_to_apply(node, provider, write):
     apply(node, write(grants=[{"team": team, "admin": True}]), "--yes")
     person = Person(node, provider, team)
     file = write(grants=[{"team": team, "read": "a"}])
-    assert "your own right" in apply(node, file, "--yes", "--prune", status=2, **person.environment)
-    answer = plan(node, person.credentials, name=json.loads(file.read_text())["name"], grants=[], prune=True)
+    assert "your own right" in apply(node, file, "--yes", status=2, **person.environment)
+    answer = plan(node, person.credentials, name=json.loads(file.read_text())["name"], grants=[])
     (removal,) = answer["changes"]
     assert "your own right" in str(person.call("ApplyAccessGrant", **removal))
-    apply(node, write(grants=[{"person": person.email, "admin": True}]), "--yes", "--prune", **person.environment)
+    apply(node, write(grants=[{"person": person.email, "admin": True}]), "--yes", **person.environment)
     done = access(node, "offboard", person.email, "--dry-run")
     assert "'conclave apply' restores" in done.stderr
     assert "gave or changed" in done.stdout
@@ -160,7 +160,7 @@ def test_each_change_needs_the_rights_of_the_single_calls(node):
     name = caller.arn.split("/")[-1]
 
     def run(grants, actions):
-        changes = plan(node, None, name=name, grants=grants, prune=True)["changes"]
+        changes = plan(node, None, name=name, grants=grants)["changes"]
         for action in actions.split():
             deny = policy({"Effect": "Deny", "Action": action, "Resource": "*"})
             iam.put_user_policy(UserName=name, PolicyName="deny", PolicyDocument=deny)
@@ -219,7 +219,7 @@ def test_resaved_files_give_the_same_plan_and_bad_ones_change_nothing(node, tmp_
         (text + "  - {role: typo, read: a}", "line 6: role typo"),
     ):
         file.write_text(bad)
-        assert message in apply(node, file, "--yes", "--prune", status=2)
+        assert message in apply(node, file, "--yes", status=2)
     assert "équipe" not in access(node, "list").stdout
 
 
@@ -259,7 +259,7 @@ def test_one_file_sets_up_a_new_node_and_changes_its_issuer(own_node, provider, 
         (secrets / "copy.url").symlink_to("client-secret")
         linked = write(receivers=[{"name": "copy", "kind": "slack"}])
         assert "link to another file" in on_node(node, linked, *arguments, status=2)
-        on_node(node, write(providers=[], receivers=[]), *arguments)
+        on_node(node, write(providers=[], receivers=[], grants=sections["grants"]), *arguments)
         assert re.search(r"providers: \[\].*every: 6h.*receivers: \[\]", on_node(node, "--export"), re.DOTALL)
 
         file = write(sign_in=sign_in_at(other, node), grants=sections["grants"])
@@ -325,8 +325,8 @@ def test_ownership_follows_a_shared_account(tmp_path, provider, write):
         share_accounts(regions)
         check = ("apply", file, "--dry-run", "--data-dir", away.data)
         wait_for(lambda: conclave(*check).returncode == 0, ARRIVES_SECONDS, "the grants to arrive")
-        assert "change it there\nNothing was changed" in on_node(away, write(grants=[]), "--yes", "--prune", status=2)
-        removal = plan(home, None, name=json.loads(file.read_text())["name"], grants=[], prune=True)["changes"][0]
+        assert "change it there\nNothing was changed" in on_node(away, write(grants=[]), "--yes", status=2)
+        removal = plan(home, None, name=json.loads(file.read_text())["name"], grants=[])["changes"][0]
         assert "home" in str(call(away, None, "ApplyAccessGrant", **removal))
     finally:
         regions.end()

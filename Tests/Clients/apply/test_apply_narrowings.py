@@ -31,7 +31,7 @@ def node(sign_in_node):
 
 
 def merge(node, file, status=2, run=apply):
-    """Runs the guide's unattended command, and returns its output in one line."""
+    """Applies the file with every consent, and returns the output in one line."""
     return " ".join(run(node, file, "--prune", "--yes", status=status).split())
 
 
@@ -44,7 +44,7 @@ def test_removed_approver_stays_removed(node, write):
     entry = {"team": team, "read": "a", "approvers": "security"}
     file = write(grants=[entry | {"approver-person": "bob@example.org"}])
     merge(node, file, 0)
-    warning = access(node, "grant", "--team", team, "--read", "a", "--approvers", "security").stderr
+    warning = access(node, "grant", "--team", team, "--read", "a", "--reset", "approver-person").stderr
     assert "fails if the grant now allows less" in warning
 
     output = merge(node, write(grants=[entry | {"approver-person": "bob@example.org"}, UNRELATED]))

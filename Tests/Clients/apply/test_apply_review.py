@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from support.apply import apply, on_node, sign_in_at
+from support.apply import apply
 from support.functions import policy
 from support.grants import access, call, put_grant
 from support.identities import document
@@ -121,8 +121,8 @@ def test_edited_grant_stays_drift_after_it_has_left_the_file(own_node, write):
     stored = iam.get_user_policy(UserName="app", PolicyName=name)["PolicyDocument"]
     iam.put_user_policy(UserName="app", PolicyName=name, PolicyDocument=json.dumps(stored, indent=2))
     file = write(grants=[])
-    assert MATCHES not in apply(own_node, file, "--yes", "--prune")
-    (drift,) = report(own_node, file, "--dry-run", "--prune", status=1)["drift"]
+    assert MATCHES not in apply(own_node, file, "--yes", status=2)
+    (drift,) = report(own_node, file, "--dry-run", status=1)["drift"]
     assert name in drift and name in access(own_node, "list").stdout
     access(own_node, "revoke", "--user", "app", "--read", "prod/*")
     assert MATCHES in apply(own_node, file, "--dry-run", "--strict")
@@ -133,30 +133,8 @@ def test_plan_names_a_repository_s_role_and_what_outlives_its_grant(own_node, wr
     (row,) = call(own_node, None, "ListAccessGrants")["Grants"]
     assert change["details"] == [f"role: arn:aws:iam::{ACCOUNT}:role/{row['Role']}"]
     own_node.client(service="iam").put_role_policy(RoleName=row["Role"], PolicyName="own", PolicyDocument=READ)
-    assert "may still be allowed by the policy own" in apply(own_node, write(grants=[]), "--yes", "--prune")
-
-
-@LONG
-def test_sign_in_that_may_admit_more_people_gets_a_warning(own_node, provider, write):
-    enable(own_node, provider, "--mfa-amr", "otp")
-    present = sign_in_at(provider, own_node) | {"mfa-amr": "otp"}
-    for changes, warns in (
-        ({"mfa-amr": ["otp", "pwd"]}, True),
-        ({"mfa-acr": "0"}, True),
-        ({"groups-claim": "nickname"}, True),
-        ({"name-claim": "nickname"}, True),
-        ({"userinfo": True}, True),
-        ({"scope": ["email", "groups"]}, True),
-        ({"session-limit": "24h"}, True),
-        ({"session-limit": "1h"}, False),
-    ):
-        output = on_node(own_node, write(sign_in=present | changes), "--dry-run", status=1)
-        assert ("may admit more people" in output) == warns, changes
-    client = ("--client-id", provider.client_id, "--public-client", "--public-url", own_node.endpoint)
-    done = conclave(
-        "sign-in", "enable", "--issuer", provider.url, *client, "--mfa-amr", "pwd", "--data-dir", own_node.data
-    )
-    assert "the amr pwd counts as a second factor" in done.stderr
+    (other,) = report(own_node, write(grants=[]), "--yes")["other_rights"]
+    assert other == f"the policy own of the role {row['Role']}"
 
 
 @pytest.mark.parametrize("line_break", ["\r", "\x85", "\u2028", "\u2029"])

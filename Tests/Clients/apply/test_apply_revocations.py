@@ -48,7 +48,7 @@ def test_revoked_grant_waits_for_a_grant_by_hand(node, write, kind):
     assert "applying the file fails" in by_hand(node, "revoke", grantee).stderr
 
     file = write(grants=[grantee | {"read": ["a", "b"]}])
-    report = json.loads(apply(node, file, "--yes", "--prune", "--format", "json", status=2).splitlines()[0])
+    report = json.loads(apply(node, file, "--yes", "--format", "json", status=2).splitlines()[0])
     assert any(" read a was revoked by arn:aws:iam::" in line for line in report["drift"])
     assert patterns(node, grantee) == ["b"]
 
@@ -58,7 +58,7 @@ def test_revoked_grant_waits_for_a_grant_by_hand(node, write, kind):
     on_node(node, file, "--yes", status=2)
     by_hand(node, "grant", grantee)
     apply(node, file, "--yes")
-    apply(node, write(grants=[]), "--yes", "--prune")
+    apply(node, write(grants=[]), "--yes")
     assert patterns(node, grantee) == []
 
 
@@ -77,14 +77,14 @@ def test_revocation_follows_a_renamed_file_until_that_drops_the_grant(node, writ
         return run(node, renamed, *options, status=status)
 
     assert "keep     the revocation of" in apply_renamed(grants, "--yes", status=2)
-    run(node, write(grants=[]), "--yes", "--prune")
+    run(node, write(grants=[]), "--yes")
     apply_renamed(grants, "--yes", status=2)
     assert patterns(node, grantee) == []
     apply_renamed([], "--dry-run")
     assert "forget   the revocation of" in apply_renamed([])
     apply_renamed(grants, "--yes")
     assert patterns(node, grantee) == ["a"]
-    apply_renamed([], "--yes", "--prune")
+    apply_renamed([], "--yes")
 
 
 @LONG

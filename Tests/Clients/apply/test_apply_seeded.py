@@ -1,6 +1,7 @@
 """Applies random files between random changes by hand.
 
 No run may give back what a hand took, the plan's advice must work, and `--strict` must agree with real calls.
+What leaves a file ends, and no approval ends without `--prune`.
 """
 
 from __future__ import annotations
@@ -51,6 +52,11 @@ def rights(grants):
     }
 
 
+def defeated(grants):
+    """Returns the approvals that a wider grant of the same grantee makes needless."""
+    return [grant for grant, terms in grants.items() if terms and grants.get((grant[0], "*"), "absent") is STANDING]
+
+
 class Account:
     """Five callers, a file, and the rights that hands have taken and that the file has declared ever since."""
 
@@ -84,15 +90,18 @@ class Account:
         self.apply("--yes")
 
     def apply(self, *options, renamed=()):
+        done = self.attempt("--prune", *options, renamed=renamed)
+        assert done.stdout, done.stderr
+        return done.returncode, json.loads(done.stdout)
+
+    def attempt(self, *options, renamed=()):
         grants = [
             self.entry((kind, f"renamed/{pattern}" if (kind, pattern) in renamed else pattern), terms)
             for (kind, pattern), terms in self.declared.items()
         ]
         # The last grant lets everybody sign in.
         self.path.write_text(json.dumps({"name": "main", "grants": [*grants, {"team": "all", "read": "none"}]}))
-        done = conclave("apply", self.path, "--prune", "--format", "json", *options, **self.node.client_environment())
-        assert done.stdout, done.stderr
-        return done.returncode, json.loads(done.stdout)
+        return conclave("apply", self.path, "--format", "json", *options, **self.node.client_environment())
 
     def entry(self, grant, terms=STANDING):
         entry = self.grantees[grant[0]] | {"read": grant[1]}
@@ -103,8 +112,9 @@ class Account:
     def by_hand(self, verb, grant, terms=STANDING, *more):
         values = {key: one if isinstance(one, list) else [one] for key, one in self.entry(grant, terms).items()}
         flags = [f"--{key}={value}" for key in values for value in values[key]]
+        flags += ["--reset=all", "--yes"] if verb == "grant" else []
         done = conclave("access", verb, *flags, *more, **self.node.client_environment())
-        assert done.returncode == 0 or verb == "revoke", done.stderr
+        assert done.returncode == 0 or verb == "revoke" or "only after approval" in done.stderr, done.stderr
 
     def rows(self):
         rows = call(self.node, None, "ListAccessGrants")["Grants"]
@@ -152,6 +162,8 @@ class Account:
                 self.declared[grant[0], "*"] = self.declared.pop(grant)
             elif chance < 0.45 and self.declared[grant]:
                 self.declared[grant] = self.rng.choice([STANDING, (APPROVERS, 4)])
+        for grant in defeated(self.declared):
+            del self.declared[grant]
         status, report = self.apply("--yes")
         assert not self.taken & rights(self.in_force()), report
         assert (status == 2) == bool(self.unapplied()), report
@@ -309,3 +321,39 @@ def test_merges_give_nothing_back_and_strict_passes_only_if_exactly_the_file_s_g
     assert len(SEEDS) / 3 <= passed < len(SEEDS)
     assert renames > len(SEEDS)
     assert withheld == CALLERS.keys() | ways_to_read(STANDING)
+
+
+def opens_an_approval(old, new):
+    """Whether an approval ends, and a new grant of the same grantee gives some of its names without one."""
+    opened = [grant for grant, terms in new.items() if not terms and old.get(grant, "absent") is not STANDING]
+    ended = [grant for grant, terms in old.items() if terms and not new.get(grant)]
+    return any(one[0] == other[0] and PATTERNS[one[1]] & PATTERNS[other[1]] for one in opened for other in ended)
+
+
+def test_nobody_reads_what_a_changed_file_no_longer_gives_or_keeps_behind_an_approval(provider, tmp_path):
+    rng, seen = random.Random(1), set()
+    with JobIssuer(tmp_path) as issuer, node_with_sign_in(tmp_path, provider) as node:
+        account = Account(node, provider, issuer, tmp_path / "access.yaml", rng)
+        access(node, "grant", "--user", "cron", "--read", "b/*")
+        of_no_file = {("cron", "b")}
+        for _ in range(30):
+            old, reads = account.declared, account.real_reads()
+            new = account.declared = {
+                (kind, pattern): rng.choice(ON_REQUEST) if kind in PEOPLE and rng.random() < 0.5 else STANDING
+                for kind in CALLERS
+                for pattern in PATTERNS
+                if rng.random() < 0.3
+            }
+            refusal = "one of the two" if defeated(new) else "add --prune" if opens_an_approval(old, new) else None
+            seen.add(refusal)
+            done = account.attempt("--yes")
+            if refusal:
+                assert done.returncode == 2 and refusal in done.stderr, done.stderr
+                assert account.real_reads() == reads
+                done = account.attempt("--yes", "--prune")
+            assert done.returncode == (2 if defeated(new) else 0), done.stderr
+            if defeated(new):
+                account.declared = old
+            assert account.real_reads() == account.declared_reads() | of_no_file
+            seen |= {caller for caller, _ in reads - account.declared_reads() - of_no_file}
+    assert seen == {None, "one of the two", "add --prune"}.union(*CALLERS.values())

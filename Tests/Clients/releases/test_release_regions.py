@@ -211,7 +211,7 @@ def test_old_revocations_keep_a_file_from_granting_again(sample: Sample, tmp_pat
 def test_no_file_undoes_an_old_offboarding_or_the_removal_of_an_old_receiver(sample: Sample, tmp_path: Path) -> None:
     node, file = sample.nodes["primary"].start(), tmp_path / "access.yaml"
     admin_output(node, "notify", "remove", "ops")
-    receivers = {"name": "sample", "receivers": [{"name": "ops", "kind": "webhook"}]}
+    receivers = {"name": "other", "receivers": [{"name": "ops", "kind": "webhook"}]}
     for declared, reason in ((sample.recorded["offboarded_file"], "was offboarded"), (receivers, "removed by hand")):
         file.write_text(json.dumps(declared))
         plan = json.loads(run_admin(node, "apply", file, "--account", node.account, "--dry-run").stdout)

@@ -178,7 +178,7 @@ def prepare_fields(pair: ServedPair, provider: ScriptedProvider) -> dict[Node, d
         return path
 
     home, iam = pair.home, pair.home.client(service="iam")
-    # `apply --prune` removes only the grants that a file has declared.
+    # `apply` removes only the grants that a file has declared.
     admin_output(home, "apply", private_file("access.yaml", admin_output(home, "apply", "--export")), "--yes")
     platform = IdentityProvider(pair.directory, provider.host)
     registered = iam.create_open_id_connect_provider(Url=provider.url, ClientIDList=["sts.amazonaws.com"])

@@ -159,8 +159,11 @@ struct RevocationCheck {
     ) -> String {
         let origin = origin(of: revocation)
         let command =
-            present.map(grant.dropsSafeguard) == true
-            ? "'conclave access revoke' and then 'grant'" : "'conclave access grant'"
+            switch present.map(grant.dropsSafeguard) {
+            case true?: "'conclave access revoke' and then 'grant'"
+            case false?: "'conclave access grant --reset all'"
+            case nil: "'conclave access grant'"
+            }
         guard isOwn else {
             return "overlaps \(revocation.label), which was revoked or narrowed \(origin); "
                 + "leave that part out of the file, or give this grant with \(command)"
