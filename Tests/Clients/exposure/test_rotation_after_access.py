@@ -50,7 +50,7 @@ def rotating_scene(node, provider) -> OnRequest:
 
 def test_rotates_only_what_the_approval_let_them_read(runner_server, provider):
     scene = rotating_scene(runner_server, provider)
-    put_grant(runner_server, Team=scene.team, Pattern=scene.api)
+    put_grant(runner_server, Team=scene.team, Pattern=scene.api, AcceptBypass=True)
     request = scene.approved(scene.pattern)
     seen = scene.person.sm.get_secret_value(SecretId=scene.db)["SecretString"]
     assert scene.person.read(scene.api) == "ok"

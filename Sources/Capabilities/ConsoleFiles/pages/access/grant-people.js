@@ -70,7 +70,7 @@ export async function storeGrant(operation, members, doubts) {
   try {
     return await conclave(operation, members);
   } catch (error) {
-    if (error.code !== "ApprovalBypassException") throw error;
+    if (error.code !== "ApprovalBypass") throw error;
     doubts.add(error.message.replace(/\.$/, ""), members.Pattern ?? "Everything");
     doubts.refuse();
     return conclave(operation, { ...members, AcceptBypass: true });
