@@ -16,7 +16,7 @@ from support.databases import PostgreSQL, running_database
 from support.functions import Invocation, call, command, make_role, register, rotation
 from support.identities import document
 from support.marks import LONG
-from support.node import new_name, new_value
+from support.node import REGION, new_name, new_value
 from support.runner import running_runner
 from support.waiting import wait_for
 
@@ -394,6 +394,8 @@ def test_existing_function_is_granted_its_missing_permissions(console, node, sm,
     sm.create_secret(Name=name, SecretString=new_value())
     assert command(node, "function", "create", name, "--kind", "generated", "--secret", "another").returncode == 0
     node.client(service="lambda").remove_permission(FunctionName=name, StatementId="rotation")
+    iam, inline = node.client(service="iam"), {"RoleName": f"{name}@{REGION}", "PolicyName": "rotation"}
+    created = iam.get_role_policy(**inline)["PolicyDocument"]["Statement"]
     open_dialog(console, name)
     console.choose("New values", "An existing function")
     console.choose("Function", f"{name} · Random value")
@@ -401,6 +403,8 @@ def test_existing_function_is_granted_its_missing_permissions(console, node, sm,
     Invocation(node, name).end("Login failed: <b>no</b> such user")
     console.assert_text("The check failed", "<b>no</b> such user", "Check the user, the password")
     assert name in registered(node)
+    extended = iam.get_role_policy(**inline)["PolicyDocument"]["Statement"]
+    assert [name in json.dumps(new) for old, new in zip(created, extended, strict=True) if old != new] == [True] * 3
 
 
 def test_schedule_preview_matches_the_nodes_dates(console, node, sm, name):

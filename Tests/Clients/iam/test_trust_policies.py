@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from support import audit
 from support.findings import findings_with_code, wait_for_finding, wait_for_no_finding
 from support.functions import policy
 from support.identities import client_with_credentials
@@ -17,6 +18,7 @@ from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave
 from support.refusals import refusal
+from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("iam")
 
@@ -24,6 +26,7 @@ ASSUME_ACTION = "sts:AssumeRoleWithWebIdentity"
 PROVIDERS = f"arn:aws:iam::{ACCOUNT}:oidc-provider/"
 GITHUB = "token.actions.githubusercontent.com"
 GITLAB = "gitlab.com"
+CODEBERG = "codeberg.org/api/actions"
 GOOGLE = "accounts.google.com"
 
 
@@ -268,6 +271,7 @@ def test_google_principal_is_its_host_name(node, signer):
         (PROVIDERS + GITHUB, {"StringLike": {f"{GITHUB}:sub": "*"}}),
         (PROVIDERS + GITHUB, {"StringEquals": {f"{GITHUB}:aud": "sts.amazonaws.com"}}),
         (PROVIDERS + GITLAB, {"StringLike": {f"{GITLAB}:sub": "project_path:*"}}),
+        (PROVIDERS + CODEBERG, {"StringEquals": {f"{CODEBERG}:actor": "ann"}}),
         (GOOGLE, {}),
         ("*", {}),
     ],
@@ -291,6 +295,7 @@ def test_trust_policy_for_a_public_issuer_must_restrict_callers(node, provider, 
 def test_stored_providers_and_trust_policies_survive_the_upgrade(stored_case, signer):
     case = stored_case("policies")
     node = case.nodes[0].start()
+    assert conclave("audit", "enable", "--data-dir", node.data).returncode == 0
     iam = node.client(service="iam")
     entra, github, google = (
         Issuer(node, signer, name, PROVIDERS + name.rstrip("/")) for name in ("sts.example.org/tenant/", GITHUB, GOOGLE)
@@ -305,13 +310,20 @@ def test_stored_providers_and_trust_policies_survive_the_upgrade(stored_case, si
         ]
 
     check(entra)
-    assert [github.answer(unrestricted), google.answer(dormant)] == ["ok", "AccessDenied"]
+    assert [github.answer(unrestricted), google.answer(dormant)] == ["AccessDenied", "AccessDenied"]
+    wait_for(
+        lambda: "The role is suspended" in str(audit.records(node, "--action", "AssumeRoleWithWebIdentity")),
+        30,
+        "the cause in the trail",
+    )
     assert wait_for_finding(node, "role-public", unrestricted)["severity"] == "critical" and not findings_with_code(
         node, "role-public", dormant
     )
     restricted = policy(statement("Allow", github.arn, {"StringLike": {f"{GITHUB}:sub": "repo:acme/*"}}))
     iam.update_assume_role_policy(RoleName=unrestricted.split("/")[-1], PolicyDocument=restricted)
     wait_for_no_finding(node, "role-public")
+    answers = [github.answer(unrestricted, sub=f"repo:{owner}/app:ref:main") for owner in ("acme", "eve")]
+    assert answers == ["ok", "AccessDenied"]
     iam.delete_open_id_connect_provider(OpenIDConnectProviderArn=entra.arn + "/")
     again = Issuer(node, signer, entra.name)
     assert again.arn == entra.arn + "/"
