@@ -56,7 +56,7 @@ READ_ONLY_PREFIXES = (
     "ReEncrypt",
     "Generate",
 )
-READ_ONLY_PREFIXES += ("Check", "Compare", "Search", "Sign", "Verify", "Explain", "Watch", "Plan")
+READ_ONLY_PREFIXES += ("Check", "Compare", "Confirm", "Search", "Sign", "Verify", "Explain", "Watch", "Plan")
 
 
 @pytest.fixture(scope="module")

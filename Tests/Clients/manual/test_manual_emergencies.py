@@ -311,7 +311,7 @@ def test_recovery_from_an_attack_with_a_stolen_access_key(make_cluster: Callable
     client.run(deactivate, USER="shop", KEY_ID=stolen["AccessKeyId"])
     assert read_token(thief) == "UnrecognizedClientException"
     _, key_id, secret, _ = client.run(new_key, USER="shop").split(".")
-    assert "shop/token" in node.run(search, USER="shop")
+    assert "shop/token" in node.run(search, KEY_ID=stolen["AccessKeyId"])
     client.run(rotate, SECRET_NAME="shop/token")
     application = client_for(node, key=(key_id, secret))
     wait_for(lambda: read_token(application) != leaked, 60, "the rotation", every=0.1)
@@ -321,7 +321,7 @@ def test_recovery_from_an_attack_with_a_stolen_access_key(make_cluster: Callable
     assert read_token(
         client_for(node, key=re.search(r"access_key_id +(\S+).*secret_access_key +(\S+)", printed, flags=re.S).groups())
     ) == read_token(application)
-    assert "CreateUser" in node.run(search, USER="root")
+    assert "CreateUser" in node.run(search, KEY_ID=cluster.site.root_key[0])
 
 
 def test_recovery_from_a_stolen_seal_key(make_cluster: Callable[..., ProductionCluster]) -> None:

@@ -82,7 +82,7 @@ def test_the_guide_revokes_a_key_only_after_the_promotion(pair: Regions) -> None
     done = run_as(pair.moved, admin, *revoke.replace("KEY_ID", stolen["AccessKeyId"]).split()[1:])
     used = run_as(pair.moved, stolen, "secret", "list")
     if pair.is_promoted:
-        assert done.returncode == 0, done.stderr
+        assert done.returncode == 1 and f"Region {HOME} has not confirmed" in done.stderr, done
         assert "UnrecognizedClientException" in used.stderr
     else:
         assert "Call must be made in its home region" in done.stderr

@@ -274,16 +274,17 @@ def test_follower_region_signs_in_without_the_home_region_and_restore_revives_no
             ARRIVES_SECONDS,
             "the role",
         )
-        assert f"on a node of: {AWAY}" in conclave("sign-in", "end", email, "--data-dir", home.data).stdout
+        assert f"Confirmed by {AWAY}." in conclave("sign-in", "end", email, "--data-dir", home.data).stdout
         assert try_renew(at_home) == "TOKEN_EXPIRED"
         home.kill()
 
         login = sign_in(away, provider, sub, role)
         assert (outcome(login.renew().client().list_secrets), len(sessions(away))) == ("ok", 1)
         assert conclave("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", away.data).returncode == 0
-        assert admin_json(away, "sign-in", "end", sub) == [
-            {"ended_sessions": 1, "other_regions": [HOME], "people": [email]}
-        ]
+        done = conclave("sign-in", "end", sub, "--format", "json", "--data-dir", away.data)
+        report = json.loads(done.stdout)
+        assert (done.returncode, [row["region"] for row in report.pop("unconfirmed_regions")]) == (1, [HOME])
+        assert report == {"ended_sessions": 1, "other_regions": [HOME], "people": [email], "confirmed_regions": []}
         regions.restore(away, tmp_path / "snapshot")
         assert (outcome(login.client().list_secrets), try_renew(login), sessions(away)) == (
             REVOKED,
