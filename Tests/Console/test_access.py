@@ -322,4 +322,5 @@ def test_accessibility_and_layout(window, node, iam, sm, provider):
     check_accessibility(console, "grant-to-people")
     console.choose("Grant to", "Role")
     console.expand("Show the policy")
+    console.assert_text(":secret:prod/billing/database-??????")
     check_accessibility(console, "grant")
