@@ -7,13 +7,17 @@ import json
 import pytest
 
 from support.admin import admin_output
+from support.failover_calls import populate, send
 from support.functions import policy
 from support.grants import ROLE, GrantedUser, Person, call, new_folder, put_grant
 from support.keys import allow_statement, make_key, new_account_root, outcome, user
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.operator import refusal
+from support.regions import HOME, share_accounts
+from support.running import running_regions
 from support.snapshots import restore_secret
+from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("explain", "backups")
 
@@ -208,3 +212,21 @@ def test_restore_keeps_a_deny_on_the_old_arn_and_refuses_to_end_one_on_the_name(
     assert outcome(promotion.sm.describe_secret, SecretId=promotion.target) == "ResourceNotFoundException"
     assert restore_secret(*restore, "--drop-protection").returncode == 0
     assert outcome(carol.sm.get_secret_value, SecretId=promotion.target) == "ok"
+
+
+@LONG
+def test_a_standby_counts_a_deny_on_the_arn_of_the_primary(tmp_path):
+    with running_regions(tmp_path) as regions:
+        share_accounts(regions)
+        regions.home.client().create_secret(Name="app/payroll", SecretString="1")
+        standby = populate(regions)
+        arn = regions.home.client().describe_secret(SecretId="app/payroll")["ARN"]
+        Promotion(regions.home).user("app/*", "app/payroll-*", Resource=arn)
+
+        def compare(node, source: str) -> dict:
+            copies = [{"SourceId": source, "TargetId": "app/salaries"}]
+            return json.loads(send(node, "conclave:CompareSecretAccess", {"Copies": copies}).body)["Comparisons"][0]
+
+        wait_for(lambda: compare(regions.away, "app/payroll").get("EndedProtections"), 60, "the replica and the Deny")
+        assert standby.region == HOME and compare(standby, arn)["EndedProtections"][0]["Kind"] == "deny"
+        assert list(compare(standby, "other/own")) == ["Problem"]

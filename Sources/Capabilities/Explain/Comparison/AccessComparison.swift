@@ -30,6 +30,7 @@ struct AccessComparison<Analyzer: ValueAccessAnalyzer> {
             named: source.namedPrincipals() + target.namedPrincipals(), source: source.grantName,
             target: target.grantName
         ) { source.hasResourcePolicies || $0.hasDeny }
+        .filter { source.hasCustomerKey || source.mayDenyReading(by: $0.analyzed) }
         .filter { try target.isReadable(by: $0.analyzed) }
     }
 

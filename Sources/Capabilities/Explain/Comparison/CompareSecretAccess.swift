@@ -24,6 +24,8 @@ enum CompareSecretAccess: Operation {
     static let isReadOnly = true
     static let isAuditedAsRead = true
     static let isSelfAuthorizing = true
+    /// The answer ends after the comparison that reaches this limit, and the caller asks again for the rest.
+    private static let timeLimit = Swift.Duration.seconds(2)
 
     struct Copy: InputStructure {
         let sourceID: String
@@ -59,9 +61,14 @@ enum CompareSecretAccess: Operation {
                 let comparisons = try call.services.authorizer.withStablePermissions(of: call) {
                     permissions throws(APIError) in
                     var planner = CopyPlanner(call, permissions)
-                    do {
-                        return try input.copies.map { output(for: try planner.plan($0), withNames: mayListAccess) }
-                    } catch { throw APIError(error) }
+                    var outputs: [ClosureOutput] = []
+                    let deadline = ContinuousClock.now + timeLimit
+                    for copy in input.copies where outputs.isEmpty || .now < deadline {
+                        do { outputs.append(output(for: try planner.plan(copy), withNames: mayListAccess)) } catch {
+                            throw APIError(error)
+                        }
+                    }
+                    return outputs
                 }
                 return ClosureOutput { $0.member("Comparisons", objects: comparisons) }.encoded
             }

@@ -3,6 +3,8 @@ protocol ValueAccessAnalyzer: AccessAnalyzer {
     /// Whether the value is under a KMS key other than the default one.
     var hasCustomerKey: Bool { get }
 
+    /// A quick test. False if surely no Deny applies to the principal's reads.
+    func mayDenyReading(by principal: AnalyzedPrincipal) -> Bool
     /// Whether the policies may allow some call that returns the value. Ignores the key.
     func allowsReading(by principal: AnalyzedPrincipal) -> Bool
     /// Returns the Deny statements that may apply to the calls that return the value.

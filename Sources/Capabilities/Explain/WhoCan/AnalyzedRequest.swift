@@ -35,7 +35,19 @@ struct AnalyzedRequest {
         policies.conditionalAccess(of: request, resourcePolicy: resourcePolicy, isUnknown: isUnknown, context: context)
     }
 
+    /// False if surely no Deny applies. Much cheaper than ``evaluate()``.
+    var mayBeDenied: Bool {
+        var usedUnknownKey = false
+        let decision = policies.decide(request, resourcePolicy: resourcePolicy) { key in
+            guard isUnknown(key) else { return context(key) }
+            usedUnknownKey = true
+            return nil
+        }
+        return decision.isForbidden || usedUnknownKey
+    }
+
     func denials() -> [Denial] {
+        guard mayBeDenied else { return [] }
         let access = evaluate()
         let action = request.action.name
         let conditional = access.denials.map {

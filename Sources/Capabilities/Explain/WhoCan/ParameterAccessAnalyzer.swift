@@ -257,6 +257,9 @@ extension ParameterAccessAnalyzer: ValueAccessAnalyzer {
 
     var hasCustomerKey: Bool { hasResourcePolicies }
 
+    /// A Deny on any folder above the parameter may matter too.
+    func mayDenyReading(by principal: AnalyzedPrincipal) -> Bool { principal.permissions.policies.hasDeny }
+
     func allowsReading(by principal: AnalyzedPrincipal) -> Bool {
         reads.contains { policyReasons(for: $0.action, on: $0.details, of: principal) != nil }
     }

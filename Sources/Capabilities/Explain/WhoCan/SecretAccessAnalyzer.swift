@@ -201,6 +201,10 @@ extension SecretAccessAnalyzer: ValueAccessAnalyzer {
 
     var hasCustomerKey: Bool { readKeys[0].name != nil }
 
+    func mayDenyReading(by principal: AnalyzedPrincipal) -> Bool {
+        requests(for: Self.read, by: principal).contains(where: \.mayBeDenied)
+    }
+
     func allowsReading(by principal: AnalyzedPrincipal) -> Bool {
         conditionalAccess(of: Self.read, by: principal).allSatisfy(\.isPossible)
     }

@@ -86,10 +86,12 @@ function combine(comparisons) {
 export async function compareAccess(changes) {
   const pairs = changes.flatMap((change) => copiedFrom(change, [WHOLE]).map((SourceId) => ({ change, SourceId })));
   const comparisons = new Map(changes.map((change) => [change, /** @type {Comparison[]} */ ([])]));
-  for (let start = 0; start < pairs.length; start += BATCH_SIZE) {
+  for (let start = 0; start < pairs.length; ) {
     const batch = pairs.slice(start, start + BATCH_SIZE);
     const answers = await ask(batch.map(({ change, SourceId }) => ({ SourceId, TargetId: change.name })));
-    for (const [index, { change }] of batch.entries()) comparisons.get(change)?.push(answers[index]);
+    // In a large account, the node answers only the first ones.
+    for (const [index, answer] of answers.entries()) comparisons.get(batch[index].change)?.push(answer);
+    start += answers.length;
   }
   for (const [change, own] of comparisons) change.protection = combine(own);
 }
