@@ -71,11 +71,14 @@ extension EndSessionsResponse {
     {
         var text = sentences + "\n" + regions.text
         let askedRegions = regions.confirmed + regions.unconfirmed.compactMap(\.region)
-        if case let rest = otherRegions.filter({ !askedRegions.contains($0) }), !rest.isEmpty {
-            text +=
-                "Each region has its own sessions. Repeat this command on a node of: \(rest.joined(separator: ", "))\n"
-                + OtherRegionAdvice.ifDown + "\n"
+        let rest = otherRegions.filter { !askedRegions.contains($0) }
+        if !rest.isEmpty {
+            text += "Each region has its own sessions. Repeat this command on a node of: \(rest.listed())\n"
         }
+        if rest.isEmpty, !regions.unconfirmed.isEmpty {
+            text += "Repeat this command until every region has confirmed.\n"
+        }
+        if !rest.isEmpty || !regions.unconfirmed.isEmpty { text += OtherRegionAdvice.ifDown + "\n" }
         let failures = [failure, regions.failure].compactMap { $0?.description }
         return CommandReport(
             regions.adding(to: self), verbatim: ColouredText(text),
