@@ -116,8 +116,9 @@ struct CopyPlanner {
         let ended = try plain.endedProtections()
         guard let key else { return (ended, nil) }
         let keyed = try SecretAccessAnalyzer(target, key: .key(key), principals.account)
-        if ended.isEmpty, try plain.readers().contains(where: { try !keyed.isReadable(by: $0.analyzed) }) {
-            return ([], nil)
+        if ended.isEmpty {
+            let locksOut = try plain.readers().contains { try keyed.decryptionReasons(of: $0.analyzed) == nil }
+            return ([], locksOut ? nil : key)
         }
         return (try AccessComparison(from: source, to: keyed, among: principals).endedProtections(), key)
     }
