@@ -27,6 +27,7 @@ struct SearchTests {
 
     @Test("a known action can rule out files, and a pattern cannot")
     func summaries() throws {
+        struct Alternatives: Decodable { let alternatives: [[AuditQuery]] }
         func members(_ query: AuditQuery) throws -> (clauses: Int, hasPatterns: Bool) {
             let json = try #require(
                 try JSONSerialization.jsonObject(with: try JSONEncoder().encode(query)) as? [String: Any])
@@ -34,7 +35,10 @@ struct SearchTests {
         }
         #expect(try members(query(secret: "prod/*")) == (0, true))
         #expect(try members(query(action: "rotationfailed")) == (0, true))
-        #expect(try members(query(action: "get-secret-value")) == (1, false))
+        #expect(try members(query(action: "get-parameter")) == (1, false))
+        let secretReads = try JSONEncoder().encode(try query(action: "get-secret-value"))
+        let waysToRead = try JSONDecoder().decode(Alternatives.self, from: secretReads).alternatives.joined()
+        #expect(try waysToRead.map { try members($0).clauses } == [1, 1])
         #expect(try query(action: "rotationfailed").matches(AuditFields(.act, operation: "RotationFailed")))
         #expect(try !query(action: "get-secret-value").matches(AuditFields(.read, operation: "GetSecret")))
     }

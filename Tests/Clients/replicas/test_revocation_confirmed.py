@@ -200,7 +200,7 @@ def test_a_mistyped_revocation_is_not_taken_for_a_repeat(pair):
             assert run(pair.home, *arguments).returncode == 1
         finally:
             restore()
-        done = repeat_until_confirmed(lambda: run(pair.home, *arguments, "--format", "json"))
+        done = repeat_until_confirmed(lambda arguments=arguments: run(pair.home, *arguments, "--format", "json"))
         assert done.returncode == 1, done
 
 

@@ -15,7 +15,8 @@ struct FailoverOperationsTests {
         let services = Conclave.services.filter { $0.requiredComponents.contains { $0 == AdminQueryContext.self } }
         #expect(
             services.flatMap(\.failoverOperations).sorted() == [
-                "DescribeSignIn", "ExplainAccess", "GetStatus", "ListSignInSessions", "SearchAuditRecords",
+                "ConfirmRevocation", "DescribeSignIn", "EndSignInSessions", "ExplainAccess", "GetStatus",
+                "ListSignInSessions", "SearchAuditRecords",
             ])
     }
 

@@ -111,14 +111,15 @@ struct ShippedServicesTests {
             ])
     }
 
-    @Test func `only the listed admin queries are exposed, and only four work without a quorum`() {
+    @Test func `only the listed admin queries are exposed, and only five work without a quorum`() {
         let adminQueries = Conclave.services.filter { $0.requiredComponents.contains { $0 == AdminQueryContext.self } }
             .flatMap(
                 \.operations)
         #expect(
             adminQueries.map { $0.name }.sorted() == [
-                "CheckStandby",
-                "DescribeBackups", "DescribePerson", "DescribeSignIn", "ExplainAccess", "GetAuditCost",
+                "CheckStandby", "ConfirmRevocation",
+                "DescribeBackups", "DescribePerson", "DescribeSignIn", "EndSignInSessions", "ExplainAccess",
+                "GetAuditCost",
                 "GetClusterStatus", "GetSecretUsage", "GetStatus",
                 "ListExposedValues", "ListRegions",
                 "ListSeals", "ListSecretAccess", "ListSignInSessions", "ListSnapshots", "SearchAuditRecords",
@@ -126,7 +127,7 @@ struct ShippedServicesTests {
             ])
         #expect(
             adminQueries.filter { $0.isReadOnly }.map { $0.name }.sorted() == [
-                "DescribeBackups", "GetClusterStatus", "GetStatus", "ListSeals",
+                "ConfirmRevocation", "DescribeBackups", "GetClusterStatus", "GetStatus", "ListSeals",
             ])
     }
 
