@@ -52,4 +52,14 @@ import Testing
         #expect(sessions.sessionKeys(addingTo: &gaps).count == KeySessions.countMax)
         #expect(gaps.hasMissingRecords)
     }
+
+    @Test func `lost records are a gap although no session was found, and a note without a start`() {
+        var gaps = TrailGaps()
+        #expect(sessions(sinceDay: 100).sessionKeys(lackingRecords: true, addingTo: &gaps).isEmpty)
+        #expect(gaps.hasMissingRecords)
+        var notes = TrailGaps()
+        _ = KeySessions(of: [key], during: AuditQuery(), viewerAccount: nil)
+            .sessionKeys(lackingRecords: true, addingTo: &notes)
+        #expect(!notes.hasMissingRecords && notes.sentences == gaps.sentences)
+    }
 }

@@ -30,13 +30,16 @@ struct ArchiveSearch {
             return
         }
         var sessions = KeySessions(of: search.searchedKeys, during: query, viewerAccount: nil)
+        var lacksRecords = false
         repeat {
             var reader = ArchiveSearch(archive, sessions.query)
             // An archive may have several clusters, so no record ends the search.
             try await reader.forEachRecord { sessions.add($0.entry.record) }
+            if try await !reader.gaps().sentences.isEmpty { lacksRecords = true }
         } while sessions.turnToEarlierRecords()
         var gaps = TrailGaps()
-        self.init(archive, try search.makeQuery(knownActions: [], sessionKeys: sessions.sessionKeys(addingTo: &gaps)))
+        let sessionKeys = sessions.sessionKeys(lackingRecords: lacksRecords, addingTo: &gaps)
+        self.init(archive, try search.makeQuery(knownActions: [], sessionKeys: sessionKeys))
         sessionGaps = gaps
     }
 
@@ -95,11 +98,9 @@ struct ArchiveSearch {
         return gaps
     }
 
-    /// Prints what the scanned days lack to standard error.
-    ///
-    /// - Throws: Exit status 2 if records may have been left out.
-    mutating func throwIfIncomplete() async throws {
-        let startGaps = try await gapsAtStart()
+    /// Returns what the scanned days lack.
+    private mutating func gaps() async throws -> TrailGaps {
+        var gaps = try await gapsAtStart()
         if coverage.values.contains(where: { $0.assemble().findings.contains { $0.kind == .missing } }) {
             // A record has the time at which its call began, so around midnight the numbers alternate between days.
             for day in Set(scannedDays.flatMap { [$0 - 1, $0 + 1] }).subtracting(scannedDays) {
@@ -108,14 +109,23 @@ struct ArchiveSearch {
                 }
             }
         }
-        var sentences = sessionGaps.sentences + unrecognizedNames.map { "Skipped \($0): no node writes such a name." }
+        var sentences = unrecognizedNames.map { "Skipped \($0): no node writes such a name." }
         for (node, nodeCoverage) in coverage.sorted(by: { $0.key < $1.key }) {
             // A period may begin in the middle of any trail, so only `verify` can tell that trails conflict.
             sentences += nodeCoverage.assemble().findings.filter { $0.kind != .conflicting }.map {
                 "Records of node \(node.id) in \(node.region) may be missing or altered. \($0.text)"
             }
         }
-        for sentence in sentences + startGaps.sentences { FileHandles.printToStandardError(sentence.asOneLine) }
-        if !sentences.isEmpty || startGaps.hasMissingRecords { throw AuditClient.incompleteExitCode }
+        gaps.interruptions = sentences
+        return gaps
+    }
+
+    /// Prints what the scanned days lack to standard error.
+    ///
+    /// - Throws: Exit status 2 if records may have been left out.
+    mutating func throwIfIncomplete() async throws {
+        let gaps = [sessionGaps, try await gaps()]
+        for sentence in gaps.flatMap(\.sentences) { FileHandles.printToStandardError(sentence.asOneLine) }
+        if gaps.contains(where: \.hasMissingRecords) { throw AuditClient.incompleteExitCode }
     }
 }

@@ -76,6 +76,7 @@ struct AuditCommands: AsyncParsableCommand {
             var reader = try await TrailReader(try options.connect(), command: "tail")
             // Get the follow position first, so that no record is missed between the two searches.
             var page = try await reader.run(search)
+            reader.reportGaps(page.gaps)
             let lastRecords = try await reader.newestRecords(10, of: search)
             if lastRecords.isEmpty { filter.reportUnmatchedNames() }
             lastRecords.reversed().forEach(show)

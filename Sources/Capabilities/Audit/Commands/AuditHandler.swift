@@ -69,7 +69,7 @@ struct AuditHandler: ClusterTrails {
         }
         return AuditOverview(
             region: store.scope.region, members: members, isCurrent: isCurrent, copies: copies,
-            searched: try chainKeys())
+            searched: try chainKeys(), recordsSessionSources: try store.level() >= .v0_14 ? true : nil)
     }
 }
 

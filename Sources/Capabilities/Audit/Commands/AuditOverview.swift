@@ -19,6 +19,8 @@ struct AuditOverview: Codable, Sendable {
     let copies: [StoredChain]
     /// The trails that a cluster-wide search reads, by ``ChainID/key``.
     let searched: [UInt64]
+    /// True if every node names the access key behind a session in its records; otherwise nil.
+    var recordsSessionSources: Bool?
     /// Only sent, as is `findsRegionGaps`: commands of release 0.13.0 read them.
     var countsKmsReads = true
     var findsRegionGaps = true

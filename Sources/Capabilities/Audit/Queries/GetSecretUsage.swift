@@ -77,7 +77,8 @@ struct GetSecretUsage: TrailAdminQuery {
             var period = AuditQuery()
             (period.since, period.until) = (cursor.since, cursor.until ?? .max)
             cursor.sessionKeys = try await KeySessions.find(
-                of: searchedKeys, during: period, from: client, for: viewer, gaps: &page.gaps)
+                of: searchedKeys, during: period, from: client, viewerAccount: viewer.onlyAccount?.description,
+                gaps: &page.gaps)
         }
         if cursor.sessionKeys != nil { page.gaps.includesKeySessions = true }
         let query = try readsQuery(of: secret, by: callers, sessionKeys: cursor.sessionKeys ?? [])
@@ -88,7 +89,7 @@ struct GetSecretUsage: TrailAdminQuery {
             var question = RegionGapQuery(
                 query: try readsQuery(of: secret.map(RegionGapQuery.inAnyRegion), by: callers), names: [secret ?? "*"])
             (question.query.since, question.query.until) = (cursor.since, cursor.until ?? .max)
-            if !searchedKeys.isEmpty { question.isAboutKeys = true }
+            if !searchedKeys.isEmpty { question.keys = searchedKeys }
             try await page.gaps.addRegions(for: question, of: client, for: viewer)
             page.gaps.notes += page.gaps.regions?.map(\.sentence) ?? []
         }

@@ -30,6 +30,8 @@ struct KeySessions {
     private let searchesSessions: Bool
     /// By the ID of the session.
     private var issues: [String: Issue] = [:]
+    /// When a session was first opened at ``FeatureLevel/v0_14``. All later records of the cluster name their source.
+    private var firstTracedTime = Int64.max
     /// Selects the issuing records that are still to be read.
     private(set) var query = AuditQuery()
 
@@ -53,14 +55,18 @@ struct KeySessions {
         (query.since, query.until) = (earliestIssueTime, period.until)
     }
 
-    private static func isSession(_ key: String) -> Bool { key.hasPrefix("ASIA") }
+    static func isSession(_ key: String) -> Bool { key.hasPrefix("ASIA") }
 
     /// - Returns: False if no later record of the same cluster matters.
     @discardableResult
     mutating func add(_ record: AuditRecord) -> Bool {
         let fields = record.fields
         let isTraced = fields.values(.detail).contains { $0.hasPrefix("sessionSource=") }
-        guard !isTraced || searchesSessions, issues.count < Self.recordCountMax else { return false }
+        if isTraced, !searchesSessions {
+            firstTracedTime = min(firstTracedTime, record.time)
+            return false
+        }
+        guard issues.count < Self.recordCountMax else { return false }
         for key in fields.values(.issuedKey) {
             issues[key] = Issue(
                 parents: fields.values(.accessKey), time: record.time, accounts: fields.values(.account))
@@ -68,21 +74,34 @@ struct KeySessions {
         return true
     }
 
+    /// Whether a session was opened by another one, whose own issuing record has not been read.
+    private var hasUnknownOrigin: Bool {
+        issues.values.contains { issue in
+            guard let caller = issue.parents.first, issue.parents.count == 1 || searchesSessions else { return false }
+            return Self.isSession(caller) && issues[caller] == nil && !keys.contains(caller)
+        }
+    }
+
     /// Moves ``query`` to the earlier records if a chain has begun there, which can be any time ago.
     ///
     /// - Returns: Whether it has moved.
     mutating func turnToEarlierRecords() -> Bool {
-        let hasUnknownOrigin = issues.values.contains { issue in
-            guard let caller = issue.parents.first, issue.parents.count == 1 || searchesSessions else { return false }
-            return Self.isSession(caller) && issues[caller] == nil && !keys.contains(caller)
-        }
         guard hasUnknownOrigin, query.since != .min else { return false }
         (query.since, query.until) = (.min, query.since - 1)
         return true
     }
 
     /// Returns the sessions that may have called in the period, and adds to `gaps` what they do not cover.
-    func sessionKeys(addingTo gaps: inout TrailGaps) -> [String] {
+    ///
+    /// - Parameter lackingRecords: Whether the records that were read have a gap. The release that wrote the lost ones
+    ///   is unknown. As with any gap, a search without a start gets only a note.
+    func sessionKeys(lackingRecords: Bool = false, addingTo gaps: inout TrailGaps) -> [String] {
+        if lackingRecords {
+            let sentence =
+                "Calls of the key's sessions may be missing, since the records that opened them may be. "
+                + (searchesSessions ? "" : "This affects only calls from before an upgrade to 0.14.0. ") + Self.advice
+            if earliestIssueTime == .min { gaps.notes.append(sentence) } else { gaps.add(interruption: sentence) }
+        }
         var children: [String: [String]] = [:]
         for (session, issue) in issues {
             // A filter must not reveal which key of another account has opened a session.
@@ -111,38 +130,43 @@ struct KeySessions {
         return sessions.prefix(Self.countMax).map(\.key)
     }
 
+    private static let advice = "Search for the key's user, and the roles that it can assume, too."
+    static let olderReleaseSentence =
+        "Calls of the key's sessions may be missing until the upgrade from an older release is finished. " + advice
     private static let otherAccountSentence =
         "Calls of the key's sessions are missing: it has assumed a role of another account. Search on a node to see them."
 
-    /// Reads the trails of the cluster. See ``sessionKeys(addingTo:)``.
+    /// Reads the trails of the cluster. See ``sessionKeys(lackingRecords:addingTo:)``.
     static func find(
-        of keys: [String], during period: AuditQuery, from client: AuditClient, for viewer: Viewer,
+        of keys: [String], during period: AuditQuery, from client: AuditClient, viewerAccount: String?,
         gaps: inout TrailGaps
     ) async throws -> [String] {
-        guard !keys.isEmpty else { return [] }
-        var sessions = KeySessions(of: keys, during: period, viewerAccount: viewer.onlyAccount?.description)
-        let window = sessions.query
-        var scanner = TrailScanner(client, for: viewer)
+        var sessions = KeySessions(of: keys, during: period, viewerAccount: viewerAccount)
+        var scanner = TrailScanner(client, for: .operator)
         repeat {
             try await scanner.scan(sessions.query) { sessions.add($0.record) }
         } while sessions.turnToEarlierRecords()
-        if let account = sessions.viewerAccount {
+        if let viewerAccount {
             var query = AuditQuery()
             (query.since, query.until) = (period.since, period.until)
             query.require(oneOf: keys, in: .accessKey)
-            query.require("sourceAccount=\(account)", in: .detail)
+            query.require("sourceAccount=\(viewerAccount)", in: .detail)
             try await scanner.scan(query) { _ in
                 gaps.add(interruption: otherAccountSentence)
                 return false
             }
         }
-        let lacksRecords = await !client.reach().gaps(in: window).isEmpty || scanner.gaps.hasMissingRecords
-        if lacksRecords, !sessions.issues.isEmpty {
-            gaps.add(
-                interruption: "Calls of the key's sessions may be missing, since the records that opened them may be. "
-                    + "Search for the key's user, and the roles that it can assume, too.")
+        if client.overview.recordsSessionSources != true { gaps.add(interruption: olderReleaseSentence) }
+        var lacksRecords = false
+        if sessions.firstTracedTime > period.since {
+            let since = sessions.hasUnknownOrigin ? .min : sessions.earliestIssueTime
+            let interruptions = try await scanner.interruptions(
+                since: Timestamp(millisecondsSince1970: max(since, 0)), until: period.until)
+            lacksRecords =
+                await client.reach().gaps.contains { since < $0.end && $0.start <= period.until }
+                || !interruptions.isEmpty || scanner.gaps.hasMissingRecords
         }
-        return sessions.sessionKeys(addingTo: &gaps)
+        return sessions.sessionKeys(lackingRecords: lacksRecords, addingTo: &gaps)
     }
 }
 

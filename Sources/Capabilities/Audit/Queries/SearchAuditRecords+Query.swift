@@ -50,7 +50,7 @@ extension SearchAuditRecords {
             query: query, names: subject?.names ?? (resources.isEmpty ? nil : resources),
             accounts: subject?.accounts ?? (accountIDs.isEmpty ? nil : Set(accountIDs)),
             includesAccountCalls: resources.isEmpty || resources.contains { $0.contains(":iam:") },
-            isAboutKeys: searchedKeys.isEmpty ? nil : true)
+            keys: searchedKeys.isEmpty ? nil : searchedKeys)
     }
 
     private func makeQuery(resources: [String], knownActions: [String], sessionKeys: [String] = []) throws -> AuditQuery

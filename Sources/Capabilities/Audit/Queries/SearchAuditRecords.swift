@@ -127,7 +127,13 @@ package struct SearchAuditRecords: TrailAdminQuery {
         if !searchedKeys.isEmpty {
             if nextToken == nil {
                 cursor.sessionKeys = try await KeySessions.find(
-                    of: searchedKeys, during: query, from: client, for: viewer, gaps: &page.gaps)
+                    of: searchedKeys, during: query, from: client, viewerAccount: viewer.onlyAccount?.description,
+                    gaps: &page.gaps)
+                if order == .follow, searchedKeys.contains(where: KeySessions.isSession) {
+                    page.gaps.add(
+                        interruption: "Sessions that this session opens from now on are not followed. "
+                            + "Name the long-term key, the role or the person instead.")
+                }
             }
             page.gaps.includesKeySessions = cursor.sessionKeys != nil
             query = try makeQuery(

@@ -46,9 +46,7 @@ package struct TrailReader {
         if let client { return try await query.answer(for: .operator, from: client) }
         var page = try await transport.send(query)
         if !query.searchedKeys.isEmpty, page.gaps.includesKeySessions != true {
-            page.gaps.add(
-                interruption: "Calls of the key's sessions may be missing, since the node runs an older release. "
-                    + "Search for the key's user, and the roles that it has assumed, too.")
+            page.gaps.add(interruption: KeySessions.olderReleaseSentence)
         }
         return page
     }
@@ -157,7 +155,7 @@ package struct TrailGaps: Codable, Sendable {
         checkedRegions = true
         let namesItems = question.names.map { $0 != ["*"] } ?? false
         let isIncomplete =
-            question.hasPeriod || (namesItems || question.isAboutKeys == true) && gaps.contains(where: \.hasStoodIn)
+            question.hasPeriod || (namesItems || question.keys != nil) && gaps.contains(where: \.hasStoodIn)
         if isIncomplete { add(gaps) } else { notes += gaps.map(\.sentence) }
     }
 

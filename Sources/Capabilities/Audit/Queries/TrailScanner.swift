@@ -67,7 +67,7 @@ package struct TrailScanner {
     }
 
     /// Visits the matching records, oldest first, until `visit` returns false.
-    mutating func scan(_ query: AuditQuery, while visit: (AuditEntry) -> Bool) async throws {
+    package mutating func scan(_ query: AuditQuery, while visit: (AuditEntry) -> Bool) async throws {
         var positions: Positions?
         var continues = true
         repeat {

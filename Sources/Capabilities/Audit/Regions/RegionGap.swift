@@ -8,7 +8,7 @@ struct RegionGap: Codable, Equatable, Sendable {
     enum Cause {
         case home
         case formerHome(until: Int64)
-        case served, unreachable, incompleteTrail, slowSearch
+        case served, unreachable, incompleteTrail, slowSearch, olderRelease
         case removed(at: Int64)
     }
 
@@ -29,6 +29,7 @@ struct RegionGap: Codable, Equatable, Sendable {
             case .unreachable: "it does not answer"
             case .incompleteTrail: "its own audit trail is incomplete"
             case .slowSearch: "the search of its audit trail takes too long"
+            case .olderRelease: "it runs an older release, which does not follow the sessions of a key"
             case .removed(let time): "it was paired until \(UTCTime(millisecondsSince1970: time).text)"
             }
         advice =
@@ -60,8 +61,8 @@ struct RegionGapQuery: Codable, Sendable {
     var includesAccountCalls = false
     /// If true, a home is a gap only if its trail has matching records, or cannot be searched.
     var searchesHome = false
-    /// True if the reader asks for all that access keys have made possible; otherwise nil.
-    var isAboutKeys: Bool?
+    /// Set if the reader asks for all that these access keys have made possible.
+    var keys: [String]?
 
     var hasPeriod: Bool { query.hasPeriod }
 

@@ -73,11 +73,15 @@ struct RegionGapFinder {
         }
         guard !names.isEmpty || !accounts.isEmpty else { return nil }
         // A shared key works for the region's own secrets too.
-        if question.isAboutKeys != true || sharing.accounts.isEmpty {
+        if question.keys == nil || sharing.accounts.isEmpty {
             try query.require(callFor: client.overview.region, on: names, orIn: accounts)
         }
-        let answer = await ask(sharing.region, TrailQuestion(query: query, viewerAccount: question.viewerAccount))
+        let answer = await ask(
+            sharing.region, TrailQuestion(query: query, viewerAccount: question.viewerAccount, keys: question.keys))
         if let home, !question.searchesHome, answer?.promotedAt ?? .min <= query.until { return home.cause }
+        if question.keys != nil, let answer, answer.finding != .record, answer.includesKeySessions != true {
+            return .olderRelease
+        }
         return switch answer?.finding {
         case .noRecord: nil
         case .record: .served

@@ -73,7 +73,8 @@ package final class RegionTrails: Component {
         let client = try await AuditClient(inProcess: node, isLaterPage: !question.query.hasPeriod)
         return TrailQuestion.Answer(
             finding: try await finding(for: question, in: client),
-            promotedAt: try node.regionSharingSource?.promotionTime(from: region))
+            promotedAt: try node.regionSharingSource?.promotionTime(from: region),
+            includesKeySessions: client.overview.recordsSessionSources)
     }
 
     private func finding(for question: TrailQuestion, in client: AuditClient) async throws -> TrailQuestion.Finding {
@@ -87,6 +88,12 @@ package final class RegionTrails: Component {
         }
         guard search.isAtEnd else { return .timedOut }
         var gaps = TrailGaps()
+        if let keys = question.keys {
+            let sessions = try await KeySessions.find(
+                of: keys, during: query, from: client, viewerAccount: question.viewerAccount, gaps: &gaps)
+            guard sessions.isEmpty else { return .record }
+            guard gaps.sentences.isEmpty else { return .incompleteTrail }
+        }
         gaps.add(search, for: .operator)
         gaps.add(await client.reach(), for: query)
         if query.since != .min {

@@ -15,6 +15,8 @@ struct TrailQuestion: Codable, Sendable {
         let finding: Finding
         /// When the answering region last took over from the asking one, in milliseconds since 1970.
         var promotedAt: Int64?
+        /// True if the region has followed the sessions of ``TrailQuestion/keys``; otherwise nil.
+        var includesKeySessions: Bool?
     }
 
     static let searchTimeoutMax = Swift.Duration.seconds(15)
@@ -24,6 +26,8 @@ struct TrailQuestion: Codable, Sendable {
     let query: AuditQuery
     /// If set, a record matches only by the fields that this account may see.
     let viewerAccount: String?
+    /// The access keys among the query's callers. A session of theirs that only ``KeySessions`` finds counts as a match.
+    var keys: [String]?
 
     /// Limits the search in the answering region. Without a period, a timeout only yields a note, which is not worth
     /// a wait.
