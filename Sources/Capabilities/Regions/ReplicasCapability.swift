@@ -43,7 +43,7 @@ package struct ReplicasCapability: Capability {
             AddStandbyRulesRequest.self, RemoveStandbyRulesRequest.self, ListStandbyRulesRequest.self,
             DetachParameterRequest.self, CheckStandby.adminRequest,
             PlanSwitchOverRequest.self, BeginSwitchOverRequest.self, AdvanceSwitchOverRequest.self,
-            AbortSwitchOverRequest.self, PlanStandInRequest.self, ConfirmOffboardingRequest.self,
+            AbortSwitchOverRequest.self, PlanStandInRequest.self, ConfirmRevocationRequest.self,
         ]
     }
 

@@ -45,8 +45,9 @@ extension AccessCommands.Revoke {
             lines.append("The grants of their teams still count. See who has access: conclave access who-can SECRET")
         }
         let isDone = result.changed || regions.isRepeat
-        let noGrant = CommandFailure(
-            "there is no such grant, so nothing was changed; 'conclave access list' shows the grants")
+        let noGrant = regions.failure(
+            ofMissingGrant:
+                "there is no such grant, so nothing was changed; 'conclave access list' shows the grants")
         defer { if result.changed { other.printNotes() } }
         try CommandReport(
             regions.adding(to: result), text: lines.map { $0.asOneLine + "\n" }.joined() + (isDone ? regions.text : ""),

@@ -102,8 +102,8 @@ extension AccessCommands {
             if let repository, try await !repository.exists() {
                 let regions = await check.confirmation(ofGrant: label, isRemoved: false)
                 guard regions.isRepeat else {
-                    throw CommandFailure(
-                        "\(repository.trust.label) has no grants, so nothing was changed; "
+                    throw regions.failure(
+                        ofMissingGrant: "\(repository.trust.label) has no grants, so nothing was changed; "
                             + "'conclave access list' shows the grants")
                 }
                 let change = Change(principal: repository.arn, policyName: grant.policyName, changed: false)
@@ -159,8 +159,9 @@ extension AccessCommands {
                 personalLogins: other.personalLogins, roleDeleted: repository.map { _ in false },
                 roleKeptReason: keptReason?.text)
             let isDone = changed || regions.isRepeat
-            let noGrant = CommandFailure(
-                "\(grantee.displayName) has no grant --\(grant.access) \(grant.pattern.text.shellQuoted), so nothing was changed; "
+            let noGrant = regions.failure(
+                ofMissingGrant:
+                    "\(grantee.displayName) has no grant --\(grant.access) \(grant.pattern.text.shellQuoted), so nothing was changed; "
                     + "name the grantee and the secrets as in 'conclave access grant'")
             defer { if changed { other.printNotes() } }
             try CommandReport(

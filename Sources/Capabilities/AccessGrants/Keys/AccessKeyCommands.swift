@@ -100,7 +100,7 @@ struct AccessKeyCommands: AsyncParsableCommand {
             let check = try await RevocationCheck(client)
             try await client.iam(
                 "UpdateAccessKey", ["UserName": user, "AccessKeyId": id, "Status": "Inactive"], isIdempotent: true)
-            let regions = await check.confirmation()
+            let regions = await check.confirmation(keyID: id)
             try CommandReport(
                 regions.adding(to: Revocation(user: user, accessKeyId: id)),
                 text: """

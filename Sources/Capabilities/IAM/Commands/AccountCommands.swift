@@ -38,15 +38,21 @@ struct AccountCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "disable",
             abstract: "Disable an account: nobody can call with any of its keys. Its secrets stay.",
-            discussion: "Example:\n  conclave operator account disable 123456789012 --data-dir /var/lib/conclave")
+            discussion: """
+                If a region that shares the account has not confirmed, the command names it, and the exit status is 1.
+
+                Example:
+                  conclave operator account disable 123456789012 --data-dir /var/lib/conclave
+                """)
         @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The account, 12 digits.")
         var id: String
 
         func run() async throws {
             try node.send(SetAccountDisabledRequest(isDisabled: true, account: id))
-            node.printSuccess(
-                "The account \(id) is disabled: its keys are refused on every node. 'conclave operator account enable \(id)' opens it again."
+            try node.printRevocation(
+                "The account \(id) is disabled: its keys are refused on every node. 'conclave operator account enable \(id)' opens it again.",
+                in: id
             )
         }
     }
@@ -70,7 +76,9 @@ struct AccountCommands: AsyncParsableCommand {
             commandName: "root-key",
             abstract: "Create another root key for an account, which is shown once; or deactivate one with --disable.",
             discussion: """
-                The other root keys keep working. Deactivate a key that is lost: it cannot be activated again.
+                The other root keys keep working. Deactivate a key that is lost: it cannot be activated again. \
+                If a region that shares the account has not confirmed that, the command names it, and the exit status \
+                is 1.
 
                 Example:
                   conclave operator account root-key 123456789012 --data-dir /var/lib/conclave
@@ -86,7 +94,7 @@ struct AccountCommands: AsyncParsableCommand {
                 return try NewAccessKeyOutput { try node.send(CreateRootKeyRequest(account: id)) }.show(node.format)
             }
             try node.send(DisableRootKeyRequest(keyID: oldKey, account: id))
-            node.printSuccess("The root key \(oldKey) is deactivated.")
+            try node.printRevocation("The root key \(oldKey) is deactivated.", in: id, keyID: oldKey)
         }
     }
 }

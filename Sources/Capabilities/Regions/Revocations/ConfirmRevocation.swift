@@ -16,8 +16,9 @@ extension Service {
 
 /// Waits briefly until the regions that share the caller's account have its changes, and says which have.
 ///
-/// It needs no permission unless a policy denies it, since any right to revoke must be enough to learn the result. It changes nothing, and
-/// reveals only the names of those regions and whether they are current.
+/// It needs no permission unless a policy denies it, since any right to revoke must be enough to learn the result. It
+/// changes nothing, and reveals only the names of those regions, whether they are current, and whether a key of the
+/// caller's account is active there.
 enum ConfirmRevocation: Operation {
     static let name = "ConfirmRevocation"
     static let cost = CostClass.status
@@ -33,12 +34,14 @@ enum ConfirmRevocation: Operation {
         let removedGrant: String?
         /// A grant that the caller has not found.
         let missingGrant: String?
+        let keyID: String?
         let offboardedNames: [String]?
 
         init(reading members: inout Members) {
             listsOnly = members.flag("ListOnly")
             removedGrant = members.optional("RemovedGrant", StringShape(1...2_048))
             missingGrant = members.optional("MissingGrant", StringShape(1...2_048))
+            keyID = members.optional("AccessKeyId", StringShape(1...128))
             offboardedNames = members.optional(
                 "OffboardedNames", StringListShape(count: 0...100, element: StringShape(1...300)))
         }
@@ -53,7 +56,8 @@ enum ConfirmRevocation: Operation {
             let ownAction = Action("conclave:\(name)")
             if !input.listsOnly, try check.isDenied(ownAction) { try check.require(ownAction) }
             if input.offboardedNames != nil { try check.require(Action("conclave:DescribePerson")) }
-            let query = RevocationQuery(account: call.account.description, offboardedNames: input.offboardedNames)
+            let query = RevocationQuery(
+                account: call.account.description, keyID: input.keyID, offboardedNames: input.offboardedNames)
             guard input.listsOnly else {
                 let target = input.removedGrant ?? input.missingGrant
                 return query.answer(for: call, target: target, isFound: input.removedGrant != nil).map {

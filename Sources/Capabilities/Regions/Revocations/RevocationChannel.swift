@@ -3,6 +3,7 @@ internal import AccessRequests
 internal import Audit
 internal import CommandLine
 internal import Crypto
+internal import Identities
 internal import LMDB
 internal import NIOCore
 internal import Operator
@@ -16,6 +17,8 @@ struct RevocationQuestion: Codable, Sendable {
     struct Answer: Codable, Sendable {
         var problem: RevocationProblem?
         var endedSessions = 0
+        /// False if the region has identities of its own for all accounts in question, so that it confirms nothing.
+        var sharesAccounts = true
     }
 
     let query: RevocationQuery
@@ -62,20 +65,41 @@ struct RevocationChannel: DeliveryChannel {
         return ByteBuffer(bytes: JSONText.bytes(try await answer(question, from: region, on: node)))
     }
 
-    /// An account that this region does not share has other identities here, so the revocation is not about it.
     private static func answer(_ question: RevocationQuestion, from region: String, on node: NodeContext) async throws
         -> RevocationQuestion.Answer
     {
+        let askedAccounts = question.accounts.compactMap { AccountID($0) }
+        var answer = try await answer(question, about: askedAccounts, from: region, on: node)
+        if answer.problem == nil, let keyID = question.query.keyID,
+            try askedAccounts.contains(where: { try isActive(keyID, in: $0, on: node) })
+        {
+            answer.problem = .keyIsActive
+        }
+        return answer
+    }
+
+    private static func isActive(_ keyID: String, in account: AccountID, on node: NodeContext) throws -> Bool {
+        if let key = try node.store.accessKey(keyID), key.account == account { return key.isActive }
+        return try node.services().identities.account(account)?.identities.signingKey(keyID)?.isActive == true
+    }
+
+    /// An account that this region does not share has other identities here, so the revocation is not about it.
+    private static func answer(
+        _ question: RevocationQuestion, about askedAccounts: [AccountID], from region: String, on node: NodeContext
+    ) async throws -> RevocationQuestion.Answer {
         let store = node.store
-        guard let home = try store.sharedAccounts.home(), home.includes(region) else { return .init() }
-        let accounts = try store.sharedAccounts.sharedIDs(under: home).intersection(
-            question.accounts.compactMap { AccountID($0) })
+        guard let home = try store.sharedAccounts.home(), home.includes(region) else {
+            return .init(sharesAccounts: false)
+        }
+        let accounts = try store.sharedAccounts.sharedIDs(under: home).intersection(askedAccounts)
         if let person = question.query.endedPerson {
+            guard !accounts.isEmpty else { return .init(sharesAccounts: false) }
             return .init(endedSessions: try await node.endSessions(of: person, in: accounts, for: region))
         }
         if home.region != question.home { return .init(problem: .otherHome) }
         if try store.sharedAccounts.awaitsRejoin(home) { return .init(problem: .notRejoined) }
         if try store.sharedAccounts.oversized().contains(where: accounts.contains) { return .init(problem: .tooLarge) }
+        guard !accounts.isEmpty else { return .init(sharesAccounts: false) }
         guard let names = question.query.offboardedNames else { return .init() }
         let sessions = try store.signIn.sessions(at: node.services().now()) { accounts.contains($0.role.account) }
         let requests = try store.accessRequests.open().filter { accounts.contains($0.account) }

@@ -8,7 +8,7 @@ package import State
 
 /// Why a region has not confirmed a revocation. Regions exchange the raw values.
 enum RevocationProblem: String, Codable, Sendable {
-    case paused, silent, notPaired, oldRelease, otherHome, notRejoined, tooLarge, personHasAccess
+    case paused, silent, notPaired, oldRelease, otherHome, notRejoined, tooLarge, personHasAccess, keyIsActive
 
     func describing(_ region: String, for query: RevocationQuery) -> RegionConfirmation.Unconfirmed {
         let (reason, advice) =
@@ -41,6 +41,7 @@ enum RevocationProblem: String, Codable, Sendable {
                 )
             case .personHasAccess:
                 ("the person still has sessions or access requests there", "Run this command there too.")
+            case .keyIsActive: ("the key is still active there", "Run this command there too.")
             }
         return .init(region: region, reason: reason, advice: advice)
     }
@@ -80,7 +81,7 @@ struct RevocationConfirmer: Sendable {
             confirmation.endedSessions += answer.endedSessions
             if let problem = answer.problem {
                 confirmation.unconfirmed.append(problem.describing(region, for: query))
-            } else {
+            } else if answer.sharesAccounts {
                 confirmation.confirmed.append(region)
             }
         }
@@ -137,7 +138,10 @@ extension ReplicasCapability: RevocationConfirming {
         query.require(detail, in: .detail)
         var scanner = try await TrailScanner(on: node, for: .operator)
         var isFound = false
-        try await scanner.scanRemainingRecords(query) { _ in isFound = true }
+        try await scanner.scan(query) { _ in
+            isFound = true
+            return false
+        }
         return isFound
     }
 }

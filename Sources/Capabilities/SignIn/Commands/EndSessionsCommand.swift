@@ -105,9 +105,9 @@ package struct EndSessionsCommand<People: PersonLookup>: AsyncParsableCommand {
         let result = EndSessionsResponse(
             endedSessions: count, otherRegions: list("OtherRegions") ?? [], similarNames: list("SimilarNames"),
             people: list("People"))
-        let noAnswer = CommandFailure("the node runs an older release")
         return (
-            result, RegionConfirmation(answer) ?? RegionConfirmation(failure: noAnswer, regions: result.otherRegions)
+            result,
+            RegionConfirmation(answer) ?? RegionConfirmation(olderNodeWith: result.otherRegions, isAboutSessions: true)
         )
     }
 }

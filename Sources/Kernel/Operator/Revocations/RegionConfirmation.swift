@@ -40,15 +40,40 @@ package struct RegionConfirmation: Codable, Sendable {
         }
     }
 
+    /// Stands for a node of release 0.13.0, which cannot ask the regions. Repeating the command does not help there.
+    ///
+    /// - Parameter regions: Nil if they are unknown.
+    package init(olderNodeWith regions: [String]?, isAboutSessions: Bool) {
+        let check =
+            isAboutSessions
+            ? "Run this command there too." : "It has the change once 'conclave region list' shows 0 under WAITING."
+        unconfirmed = (regions?.map(Optional.some) ?? [nil]).map {
+            Unconfirmed(
+                region: $0, reason: "this cluster runs an older release, which cannot ask it",
+                advice: check + ($0 == nil ? " If there is no other region, nothing is left to do." : ""))
+        }
+    }
+
     /// Makes the exit status 1 while a region has not confirmed.
     package var failure: CommandFailure? {
         guard !unconfirmed.isEmpty else { return nil }
-        let lines = unconfirmed.map {
-            "  \($0.region.map { "Region \($0)" } ?? "Any other region") has not confirmed: \($0.reason). \($0.advice)"
-        }
-        return CommandFailure(
-            (["this is done here, but the access may still work in another region."] + lines.map(\.asOneLine))
-                .joined(separator: "\n"))
+        return CommandFailure("this is done here, but the access may still work in another region." + unconfirmedLines)
+    }
+
+    /// The failure of a command that has found no grant. Without an audit trail, a repeat looks like that too.
+    package func failure(ofMissingGrant message: String) -> CommandFailure {
+        guard !isEmpty else { return CommandFailure(message) }
+        let result =
+            unconfirmed.isEmpty
+            ? "that holds in \(confirmed.listed()) too." : "it may still work in another region." + unconfirmedLines
+        return CommandFailure("\(message).\nIf an earlier run has removed the grant, \(result)")
+    }
+
+    private var unconfirmedLines: String {
+        unconfirmed.map {
+            let name = $0.region.map { "Region \($0)" } ?? "Any other region"
+            return "\n  " + "\(name) has not confirmed: \($0.reason). \($0.advice)".asOneLine
+        }.joined()
     }
 
     /// A line for the command's text; empty if no region has confirmed.

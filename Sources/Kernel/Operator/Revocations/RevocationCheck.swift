@@ -7,6 +7,7 @@ internal import JSON
 /// caller's own credentials, and ask it afterwards.
 package struct RevocationCheck: Sendable {
     private static let operation = "ConfirmRevocation"
+    private static let unknownOperation = "UnknownOperationException"
 
     private let client: APIClient
     /// Nil if the cluster has not told them.
@@ -20,7 +21,7 @@ package struct RevocationCheck: Sendable {
                 $0.member("ListOnly", true)
             }
             regions =
-                answer.code == "UnknownOperationException"
+                answer.code == Self.unknownOperation
                 ? await Self.pairedRegions(client) : try answer.successBody().list("Regions").compactMap(\.text)
         } catch {
             guard !error.isRetryable || error.busy != nil else { throw error }
@@ -36,14 +37,16 @@ package struct RevocationCheck: Sendable {
 
     /// Waits briefly until the regions have the account as it is now.
     ///
+    /// - Parameter keyID: See ``RevocationQuery/keyID``.
     /// - Parameter offboardedNames: See ``RevocationQuery/offboardedNames``. Needs `conclave:DescribePerson`.
-    package func confirmation(offboardedNames: [String]? = nil) async -> RegionConfirmation {
-        await ask { json in
+    package func confirmation(keyID: String? = nil, offboardedNames: [String]? = nil) async -> RegionConfirmation {
+        await ask(isAboutSessions: offboardedNames != nil) { json in
+            json.member("AccessKeyId", ifPresent: keyID)
             if let offboardedNames { json.array("OffboardedNames", offboardedNames) { $0.string($1) } }
         }
     }
 
-    /// Like ``confirmation(offboardedNames:)``, for a command that fails if its grant does not exist.
+    /// Like ``confirmation(keyID:offboardedNames:)``, for a command that fails if its grant does not exist.
     ///
     /// - Parameter grant: Names the grant, in the same way on each run.
     /// - Parameter isRemoved: Whether this run has removed it.
@@ -51,10 +54,13 @@ package struct RevocationCheck: Sendable {
         await ask { $0.member(isRemoved ? "RemovedGrant" : "MissingGrant", grant) }
     }
 
-    private func ask(_ write: (inout JSONWriter) -> Void) async -> RegionConfirmation {
+    private func ask(isAboutSessions: Bool = false, _ write: (inout JSONWriter) -> Void) async -> RegionConfirmation {
         guard regions != [] else { return RegionConfirmation() }
         do {
             let response = try await client.call(Self.operation, of: "Conclave", isIdempotent: true, write)
+            guard response.code != Self.unknownOperation else {
+                return RegionConfirmation(olderNodeWith: regions, isAboutSessions: isAboutSessions)
+            }
             let answer = try client.successBody(of: response, to: Self.operation)
             guard let confirmation = RegionConfirmation(answer) else { throw CommandFailure("the answer is not valid") }
             return confirmation
@@ -78,17 +84,35 @@ extension QueryTransport {
     /// - Parameter regions: The paired regions.
     package func confirmOffboarding(of names: [String], in regions: [String]) async -> RegionConfirmation {
         switch self {
-        case .adminSocket(let node): node.confirmation(of: ConfirmOffboardingRequest(names: names), in: regions)
+        case .adminSocket(let node):
+            node.confirmation(of: ConfirmRevocationRequest(offboardedNames: names), in: regions)
         case .api(let client): await RevocationCheck(client, regions: regions).confirmation(offboardedNames: names)
         }
     }
 }
 
 extension AdminClient {
-    /// - Parameter regions: The paired regions.
-    package func confirmation<Request: AdminRequest>(of request: Request, in regions: [String]) -> RegionConfirmation
+    /// - Parameter regions: The paired regions; nil if they are unknown.
+    package func confirmation<Request: AdminRequest>(of request: Request, in regions: [String]?) -> RegionConfirmation
     where Request.Answer == RegionConfirmation {
-        guard !regions.isEmpty else { return RegionConfirmation() }
+        guard regions != [] else { return RegionConfirmation() }
         do { return try send(request) } catch { return RegionConfirmation(failure: error, regions: regions) }
+    }
+}
+
+extension LocalNodeOptions {
+    /// Like ``printSuccess(_:)``, for a revocation in an account: it first waits briefly for the regions that share it.
+    ///
+    /// - Parameter keyID: See ``RevocationQuery/keyID``.
+    package func printRevocation(_ message: String, in account: String, keyID: String? = nil) throws {
+        let regions = try adminClient.confirmation(
+            of: ConfirmRevocationRequest(account: account, keyID: keyID), in: nil)
+        try CommandReport(
+            regions.adding(to: Done()), verbatim: ColouredText("\(message)\n\(regions.text)"), failure: regions.failure
+        ).print(as: format)
+    }
+
+    private struct Done: Encodable {
+        let done = true
     }
 }

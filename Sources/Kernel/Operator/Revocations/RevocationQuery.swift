@@ -22,9 +22,15 @@ package struct RevocationQuery: Codable, Sendable {
     package var endedPerson: Person?
     /// The verified names of somebody who must have no session and no open request left in the regions.
     package var offboardedNames: [String]?
+    /// An access key of ``account`` that must not be active in the regions. They may have it without following this
+    /// region: a root key can be deactivated outside the home, and a region that leaves the accounts keeps their keys.
+    package var keyID: String?
 
-    package init(account: String? = nil, endedPerson: Person? = nil, offboardedNames: [String]? = nil) {
+    package init(
+        account: String? = nil, keyID: String? = nil, endedPerson: Person? = nil, offboardedNames: [String]? = nil
+    ) {
         self.account = account
+        self.keyID = keyID
         self.endedPerson = endedPerson
         self.offboardedNames = offboardedNames
     }
@@ -42,7 +48,8 @@ package struct RevocationQuery: Codable, Sendable {
     /// - Parameter isFound: Whether this run has revoked the target here.
     package func answer(for call: Call, target: String?, isFound: Bool) -> Reply<RegionConfirmation> {
         let node = call.services.state.component(AdminQueryContext.self).node
-        let query = Self(account: call.account.description, endedPerson: endedPerson, offboardedNames: offboardedNames)
+        let query = Self(
+            account: call.account.description, keyID: keyID, endedPerson: endedPerson, offboardedNames: offboardedNames)
         let targetDetail = target.map { "unconfirmed=\($0)" }
         let answer = call.eventLoop.makeFutureWithTask {
             var confirmation: RegionConfirmation
@@ -68,16 +75,18 @@ package struct RevocationQuery: Codable, Sendable {
     }
 }
 
-/// The last step of `conclave access offboard` on a node.
-package struct ConfirmOffboardingRequest: AdminRequest {
-    let names: [String]
+/// The last step of a command that revokes access on a node. See ``RevocationQuery`` for its members.
+package struct ConfirmRevocationRequest: AdminRequest {
+    var account: String?
+    var keyID: String?
+    var offboardedNames: [String]?
 
-    package static let path = ["confirmOffboarding"]
+    package static let path = ["confirmRevocation"]
     package static let impact = AdminImpact.harmless
     package var auditFields: AuditFields? { nil }
 
     package func answer(on node: NodeContext) async throws -> RegionConfirmation {
-        try await RevocationQuery(offboardedNames: names).answer(on: node)
+        try await RevocationQuery(account: account, keyID: keyID, offboardedNames: offboardedNames).answer(on: node)
     }
 }
 

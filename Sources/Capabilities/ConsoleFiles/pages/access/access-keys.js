@@ -52,7 +52,7 @@ function actions(key, arn) {
   const done = h("span");
   async function change() {
     await iam("DeleteAccessKey", { UserName, AccessKeyId });
-    const regions = await unconfirmedRegions();
+    const regions = await unconfirmedRegions(AccessKeyId);
     done.textContent = [`The key is deleted${regions.length ? " here" : ""}.`, ...regions].join(" ");
   }
   const deletion = { title: `Delete ${AccessKeyId}?`, content, label: "Delete", tone: "bad", change, done };

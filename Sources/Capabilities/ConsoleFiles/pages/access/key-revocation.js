@@ -28,7 +28,7 @@ async function confirmRevocation({ UserName, AccessKeyId, CreateDate }, userARN)
   ];
   async function change() {
     await iam("UpdateAccessKey", { UserName, AccessKeyId, Status: "Inactive" });
-    requireConfirmed(await unconfirmedRegions());
+    requireConfirmed(await unconfirmedRegions(AccessKeyId));
   }
   const done = `The key is revoked. ${advice}`;
   ask({

@@ -7,17 +7,19 @@ import { conclave } from "../api/services.js";
 /** @type {(answer: Confirmation) => string[]} */
 const sentencesOf = ({ UnconfirmedRegions = [] }) =>
   UnconfirmedRegions.map(
-    ({ Region, Reason }) => `The access may still work in ${Region ?? "another region"}, which has not confirmed: ${Reason}.`,
+    ({ Region, Reason }) =>
+      `The access may still work in ${Region ?? "another region"}, which has not confirmed: ${Reason}.`,
   );
 
 /**
  * Waits briefly for the regions, and returns a sentence for each that has not confirmed the account's changes.
+ * @param {string} [AccessKeyId] A key that must not be active there.
  * @returns {Promise<string[]>}
  */
-export async function unconfirmedRegions() {
+export async function unconfirmedRegions(AccessKeyId) {
   try {
     const { Regions } = await conclave("ConfirmRevocation", { ListOnly: true });
-    return Regions.length ? sentencesOf(await conclave("ConfirmRevocation", {})) : [];
+    return Regions.length ? sentencesOf(await conclave("ConfirmRevocation", { AccessKeyId })) : [];
   } catch (error) {
     return [`Whether other regions have this change was not checked. ${/** @type {Error} */ (error).message}`];
   }
