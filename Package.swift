@@ -213,7 +213,7 @@ let package = Package(
             module("Exposure", on: ["AccessRequestClient", "AccessRequests", "Audit", "Replicas", "SecretReader", "ValueScanning"], small),
             module("Explain", on: ["Exposure", "SecretsManager"], small),
             module("AccessGrants", on: ["Explain"], small),
-            module("Apply", on: ["AccessGrants", "Backups", "Notifications"], unoptimized),
+            module("Apply", on: ["AccessGrants", "Backups", "Notifications", "Regions"], unoptimized),
             .target(name: "ConsoleFiles", exclude: ["pages"]),
             module("Console", on: ["ConsoleFiles", "Operator"]),
             module("Kubernetes", on: ["Providers"], unoptimized),

@@ -20,6 +20,7 @@ package struct ApplyCapability: SimpleCapability {
         [
             DescribeNodeStateRequest.self, PlanGrantsRequest.self, CheckPatternRequest.self, ChangeGrantRequest.self,
             ChangeRevocationRequest.self, SetManagedByRequest.self, RecordAppliedRequest.self,
+            ConfirmGrantsRequest.self,
         ]
     }
 

@@ -9,6 +9,7 @@ internal import JSON
 internal import Notifications
 internal import Operator
 internal import Providers
+internal import Regions
 internal import SignIn
 
 /// Reads and changes a cluster for `conclave apply`, over the admin socket or the API.
@@ -97,6 +98,21 @@ struct ApplyClient {
         case .receiver(let change): return try perform(change, secrets)
         }
         return Outcome()
+    }
+
+    /// Waits briefly until the regions that share the account have its grants. A plan never ends the caller's own right
+    /// to apply, so it can still ask.
+    func regionConfirmation() async throws -> RegionConfirmation {
+        switch transport {
+        case .api(let client):
+            do { return try await RevocationCheck(client).confirmation() } catch { return .init(failure: error) }
+        case .adminSocket(let node):
+            let request = ConfirmGrantsRequest(account: try chosenAccount())
+            // A node of release 0.13.0 confirms nothing, but can tell that it has no other region.
+            do { return try node.send(request) } catch {
+                return .init(failure: error, regions: try? node.pairedRegions())
+            }
+        }
     }
 
     func record(_ update: AppliedSettings.Update) throws {

@@ -3,6 +3,7 @@ internal import AccessGrants
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
+internal import Encodings
 internal import Notifications
 internal import Operator
 internal import Providers
@@ -22,10 +23,11 @@ struct ApplyCommand: AsyncParsableCommand {
 
             A grant ends when it leaves the file of that name; a grant of no file is never touched. The plan also names \
             the other rights that give access. Access that somebody has revoked or narrowed by hand is not given \
-            back, and fails the run. The exit status is 2 for an error, and 1 if --dry-run finds a difference.
+            back, and fails the run. The exit status is 2 for an error, or while a region that shares the account has \
+            not confirmed, and 1 if --dry-run finds a difference.
 
             Example:
-              conclave apply --export > access.yaml
+              conclave apply --export --name production > access.yaml
               conclave apply access.yaml
             """)
 
@@ -73,7 +75,8 @@ struct ApplyCommand: AsyncParsableCommand {
     var account: String?
     @Flag(help: "Print the present state as such a file.")
     var export = false
-    @Option(help: "The name that an exported file declares. (default: the only name in use, or main)")
+    @Option(
+        help: "The name that an exported file declares. Required once a file has been applied. (default: a new one)")
     var name: String?
     @OptionGroup var confirmation: Confirmation<PlainConsent>
     @OptionGroup var options: AdminQueryOptions
@@ -107,7 +110,7 @@ struct ApplyCommand: AsyncParsableCommand {
 
     private func printExport() async throws {
         let client = try ApplyClient(options.connect(), account: account)
-        var file = ApplyFile(name: name ?? "main")
+        var file = ApplyFile(name: name ?? "access-\(Hex.encode(SecureRandom.bytes(4)))")
         let answer = try await client.ask(GrantQuery(name: file.name))
         var notes = answer.remarks.notes
         var namesInUse = Set(answer.managedBy ?? [])
@@ -121,7 +124,14 @@ struct ApplyCommand: AsyncParsableCommand {
             notes += state.notes
             namesInUse.formUnion(state.providers.flatMap(\.managedBy) + state.receivers.flatMap(\.managedBy))
         }
-        if name == nil, namesInUse.count == 1 { file.name = namesInUse.removeFirst() }
+        // A second file with a name in use would end the first one's grants. A file that is exported again under a new
+        // name could not end its own.
+        guard name != nil || namesInUse.isEmpty else {
+            throw CommandFailure(
+                "nothing was exported, since files have been applied already; add --name with a new name for a further "
+                    + "file, or with the name of the file that this one replaces: "
+                    + namesInUse.sorted().joined(separator: ", ").asOneLine)
+        }
         FileHandles.print(file.yaml)
         for note in notes { FileHandles.printToStandardError("Not exported: \(note.asOneLine)") }
     }
@@ -144,26 +154,34 @@ struct ApplyCommand: AsyncParsableCommand {
             otherRights: plan.otherRights,
             serviceRoles: plan.serviceRoles, matches: plan.matches, warnings: [])
         // The JSON is printed after a failure too, since it may hold a signing key that is shown only once.
-        let outcome: Result<Bool, any Error>
-        do { outcome = .success(try await apply(plan, of: file, at: path, secrets, client, &report)) } catch {
-            outcome = .failure(error)
-        }
+        var regions = RegionConfirmation()
+        var failures: [any Error] = []
+        do {
+            try await apply(plan, of: file, at: path, secrets, client, &report)
+            if !confirmation.isDryRun {
+                if plan.needsRegionConfirmation { regions = try await client.regionConfirmation() }
+                printText(regions.text)
+                failures = [plan.unappliedFailure, regions.failure].compactMap(\.self)
+            }
+        } catch { failures = [error] }
         if options.format == .json {
-            try CommandReport(report, text: "").holdingCredential(if: !report.webhooks.isEmpty).print(as: .json)
+            try CommandReport(regions.adding(to: report), text: "").holdingCredential(if: !report.webhooks.isEmpty)
+                .print(as: .json)
         }
-        return try outcome.get()
+        for failure in failures.dropLast() { FileHandles.printError(failure) }
+        if let failure = failures.last { throw failure }
+        return strict ? !plan.matches : plan.hasDifferences
     }
 
-    /// - Returns: Whether the cluster differed from the file.
     private func apply(
         _ plan: Plan, of file: ApplyFile, at path: String, _ secrets: FileSecrets, _ client: ApplyClient,
         _ report: inout Report
-    ) async throws -> Bool {
+    ) async throws {
         let remarks = plan.remarks
         printText(plan.text)
         warn(remarks.warnings + (confirmation.isDryRun ? remarks.blockers : []), &report)
         await client.warnOfUnmatchedPatterns(in: plan)
-        guard !confirmation.isDryRun else { return strict ? !plan.matches : plan.hasDifferences }
+        guard !confirmation.isDryRun else { return }
 
         if !plan.steps.isEmpty {
             try Self.throwIfAny(remarks.blockers)
@@ -175,12 +193,6 @@ struct ApplyCommand: AsyncParsableCommand {
             try await perform(plan, secrets, client, &report)
         }
         for update in plan.updates { try client.record(update) }
-        guard remarks.unappliedCount == 0 else {
-            let items = plan.unappliedSettingCount == 0 ? "grants" : "entries"
-            throw CommandFailure(
-                "\(remarks.unappliedCount) of the file's \(items) could not be applied; see 'drift' for why")
-        }
-        return plan.hasDifferences
     }
 
     private func makePlan(_ file: ApplyFile, at path: String, _ secrets: FileSecrets, _ client: ApplyClient)

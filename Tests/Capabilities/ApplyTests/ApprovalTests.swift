@@ -23,8 +23,43 @@ struct ApprovalTests {
 
     @Test mutating func `one run exchanges a wide grant and an approval`() throws {
         try cluster.apply("grants: [\(Self.wide)]")
-        #expect(try cluster.apply("grants: [\(Self.guarded)]", prunes: false).actions == [.add, .remove])
-        #expect(try cluster.apply("grants: [\(Self.wide)]").actions == [.add, .remove])
+        #expect(try cluster.apply("grants: [\(Self.guarded)]", prunes: false).actions == [.remove, .add])
+        #expect(try cluster.apply("grants: [\(Self.wide)]").actions == [.remove, .add])
+    }
+
+    /// Each line is absent, free or on request. Every write of the model checks the approvals.
+    @Test(arguments: 0..<27)
+    mutating func `one run leads from any valid file to any other`(first: Int) throws {
+        func file(_ number: Int) -> String {
+            let lines = zip(["a/b/*", "a/*", "a/b/c"], [number % 3, number / 3 % 3, number / 9]).filter { $1 > 0 }
+            let entries = lines.map { "{team: ops, read: \($0)\($1 == 2 ? ", approvers: x" : "")}" }
+            return "grants: [\(entries.joined(separator: ", "))]"
+        }
+        let valid = try (0..<27).filter { try cluster.plan(file($0)).remarks.problems.isEmpty }
+        guard valid.contains(first) else { return #expect(valid.count == 20) }
+        try cluster.apply(file(first))
+        for second in valid {
+            var copy = cluster
+            try copy.apply(file(second))
+            #expect(try copy.plan(file(second)).steps == [])
+        }
+    }
+
+    @Test mutating func `a grant that waits for an approval's end precedes the removal of an administrator`() throws {
+        try cluster.apply("grants: [{person: a, admin: true}, \(Self.guarded)]")
+        let plan = try cluster.apply("grants: [{team: ops, admin: true}]")
+        #expect(plan.steps.map(\.summary.item) == ["team ops: read a/db", "team ops: admin", "person a: admin"])
+    }
+
+    @Test(arguments: [(wide, guarded), (guarded, wide), ("{role: conclave-people, read: a/*}", guarded)])
+    mutating func `a write is refused if a conflicting grant has come since the plan`(planned: String, other: String)
+        throws
+    {
+        try cluster.apply("grants: [{team: dev, read: b}]", name: "first")
+        let step = try #require(try cluster.plan("grants: [\(planned)]").steps.first)
+        try cluster.apply("grants: [\(other)]", name: "other")
+        let error = #expect(throws: (any Error).self) { try cluster.perform(step) }
+        #expect(error.map { "\($0)" }?.contains("an approval could be bypassed") == true)
     }
 
     @Test mutating func `a stored conflict stops neither its adoption nor other changes`() throws {
@@ -36,6 +71,7 @@ struct ApprovalTests {
     }
 
     @Test mutating func `the plan names an exception inside an approval`() throws {
+        try cluster.apply("grants: [{team: ops, read: a/*, approvers: x}]")
         let plan = try cluster.apply("grants: [{team: ops, read: a/*, approvers: x}, {team: ops, read: a/host}]")
         #expect(plan.bypasses.count == 1 && plan.text.contains("\nbypass "))
     }

@@ -53,10 +53,10 @@ struct RevocationTests {
     }
 
     /// Applies the file twice, since a first run might end the revocation.
-    private mutating func expectHeldBack(_ entry: String, name: String = "main") throws {
+    private mutating func expectHeldBack(_ entry: String, name: String = "main", unappliedCount: Int = 1) throws {
         let before = cluster.grants
         for _ in 0..<2 {
-            #expect(try cluster.apply(file(entry), name: name).remarks.unappliedCount == 1, "\(entry)")
+            #expect(try cluster.apply(file(entry), name: name).remarks.unappliedCount == unappliedCount, "\(entry)")
             #expect(cluster.grants.allSatisfy(before.contains), "\(entry)")
         }
     }
@@ -198,7 +198,8 @@ struct RevocationTests {
             let text = policy.storedDocument.replacing("a/b/*", with: "a/b/c")
             try editor.identities.putInlinePolicy(policy.policyName, text, on: .role(trust.roleName))
         }
-        try expectHeldBack("github: a/b, environment: prod, read: a/*")
+        // The edited policy has left the file, and stays in force, which counts too.
+        try expectHeldBack("github: a/b, environment: prod, read: a/*", unappliedCount: edited == "policy" ? 2 : 1)
     }
 
     @Test(arguments: [true, false])

@@ -36,7 +36,11 @@ package struct GrantSet {
     ///
     /// - Parameter issuer: The only issuer whose grants count; nil for all.
     package init(_ identities: AccountIdentities, issuer: String?) {
-        let grants = identities.allGrants.filter { issuer == nil || $0.issuer == issuer }
+        self.init(grants: identities.allGrants.filter { issuer == nil || $0.issuer == issuer }, withRolesOf: identities)
+    }
+
+    /// Like ``init(_:issuer:)``, for some of the account's grants to teams and people.
+    package init(grants: [AccessGrant], withRolesOf identities: AccountIdentities) {
         self.init(grants: grants)
         guard grants.contains(where: { $0.approval != nil }) else { return }
         grantsByRole[AccessGrant.roleName] = Self.grants(ofRole: AccessGrant.roleName, in: identities)

@@ -48,6 +48,7 @@ extension AccessCommands.Grant {
             let stored = try await storedGrants(of: grantee, client)
             let old = stored?.first { $0.right == key.right && $0.pattern == key.pattern }
             let new = try merged(key, old: old, seconds: seconds, maxSeconds: maxSeconds)
+            if let old { try refuseUnclearEnd(of: old, as: new) }
             // The node checks too, and knows the roles. This serves a dry run, and a node of release 0.13.0.
             let bypasses = try ApprovalCheck.bypasses(
                 from: GrantSet(grants: stored ?? []),
@@ -84,6 +85,18 @@ extension AccessCommands.Grant {
                 if attempt == Self.attemptsMax { throw failure }
             }
         }
+    }
+
+    /// `--for` alone may be meant as access for an emergency. It would give none, and end the permanent grant.
+    private func refuseUnclearEnd(of old: AccessGrant, as new: AccessGrant) throws(CommandFailure) {
+        guard old.expiresAt == nil, old.approval != nil, new.expiresAt != nil, new.approval != nil,
+            target.approvers.isEmpty, target.approverPerson.isEmpty
+        else { return }
+        let emergency =
+            old.grantee.kind == .team ? "give --person in place of --team" : "approve their request"
+        throw CommandFailure(
+            "nothing was changed, since \(old.label.asOneLine) would still need approval, and then end for good. "
+                + "For access in an emergency, \(emergency). To let this grant end, also give its approvers again.")
     }
 
     private static func grantee(_ kind: AccessGrant.Grantee.Kind, _ name: String) throws(CommandFailure)

@@ -41,6 +41,11 @@ struct GrantPlanner {
     private var unapplied: [DeclaredGrant] = []
     /// The revocations that the file would undo.
     private var undoneRevocationIDs: Set<String> = []
+    /// The names of the teams and people whose grant ends or gets other terms.
+    private var losingGrantees: Set<String> = []
+    private var doesRoleLose = false
+    /// What a write would do to an approval in any order.
+    private var unavoidableBypass: ApprovalBypass?
 
     /// - Parameter changesIdentities: Whether the same file changes who counts as a grantee.
     init(_ grants: [DeclaredGrant], file fileName: String, editor: GrantEditor, changesIdentities: Bool) {
@@ -59,11 +64,14 @@ struct GrantPlanner {
         guard plan.remarks.problems.isEmpty else { return }
         plan.checkApprovals(
             from: editor.identities, to: self.editor.identities, issuer: editor.signIn?.issuerName, at: editor.now)
+        guard plan.remarks.problems.isEmpty, let bypass = unavoidableBypass else { return }
+        plan.remarks.problems.append(
+            .init(message: "during the run, \(bypass.sentence); first apply the file without one of the two"))
     }
 
     /// Divides the valid grants into ``declared`` and ``unapplied``.
     private mutating func holdBackConflicts(among grants: [DeclaredGrant], of fileName: String) {
-        var check = RevocationCheck(editor, file: fileName, declaring: grants)
+        var check = RevocationRule(editor, file: fileName, declaring: grants)
         for grant in grants {
             do {
                 let conflict = try check.conflict(of: grant)
@@ -105,12 +113,12 @@ struct GrantPlanner {
     private mutating func planRevocations(of fileName: String, declaring grants: [DeclaredGrant]) {
         let revocations = editor.identities.allRevocations
         guard !revocations.isEmpty else { return }
-        let check = RevocationCheck(editor)
+        let check = RevocationRule(editor)
         var changes: [RevocationChange] = []
         for revocation in revocations {
             let old = revocation.managedBy
             let isUndone = undoneRevocationIDs.contains(revocation.id)
-            var retention: RevocationCheck.Retention?
+            var retention: RevocationRule.Retention?
             do {
                 if !isUndone { retention = try check.retention(of: revocation, by: fileName, declaring: grants) }
             } catch { continue }
@@ -143,22 +151,25 @@ struct GrantPlanner {
     }
 
     private mutating func order(_ changes: [GrantChange], changesIdentities: Bool) {
-        let removals = changes.filter { $0.new == nil }
+        let ending = changes.filter(\.endsOldItem).compactMap(\.item)
+        losingGrantees = Set(ending.filter(\.kind.isForPeople).map(\.name))
+        doesRoleLose = ending.contains { $0.kind == .role }
+        let all = changes.filter { $0.new == nil }
+        let (removals, adminRemovals) = (all.filter { !$0.removesAdmin }, all.filter(\.removesAdmin))
         // Grants without conditions come first, so that an administrator has the new right before the old one changes.
         let puts = changes.filter { $0.new != nil }.sorted { Self.rank($0) < Self.rank($1) }
         if changesIdentities {
-            let replaced = puts.filter { $0.old != nil && !$0.changesOnlyOwners }.map { GrantChange(old: $0.old) }
-            plan.withdrawals = rehearse(removals + replaced)
+            let replaced = puts.filter(\.endsOldItem).map { GrantChange(old: $0.old) }
+            plan.withdrawals = rehearse(removals + adminRemovals + replaced)
             plan.changes = rehearse(puts)
             return
         }
-        // Adding first lets one pattern replace another without a gap. Only a full quota reverses the order.
+        // Adding first lets one pattern replace another without a gap. A full quota reverses the order.
         let start = self
-        plan.changes = rehearse(puts + removals)
+        plan.changes = rehearse(puts + removals + adminRemovals)
         guard hasExceededQuota else { return }
         self = start
-        let adminRemovals = removals.filter { $0.item?.right == .admin }
-        plan.changes = rehearse(removals.filter { $0.item?.right != .admin } + puts + adminRemovals)
+        plan.changes = rehearse(removals + puts + adminRemovals)
     }
 
     private static func rank(_ change: GrantChange) -> Int {
@@ -187,29 +198,72 @@ struct GrantPlanner {
         return valid
     }
 
-    /// Looks each grant up again, since an earlier change may have withdrawn it, or pinned its repository.
+    /// A node refuses each single write that defeats an approval, so such a write waits for those that end the conflict.
     private mutating func rehearse(_ changes: [GrantChange]) -> [GrantChange] {
         var made: [GrantChange] = []
-        for var change in changes {
-            guard let grant = change.item else { continue }
-            do {
-                if case .editable(let current) = try editor.lookUp(grant) { change.old = current }
-                guard change.old != change.new else { continue }
-                try editor.apply(change)
-                made.append(change)
-            } catch {
-                hasExceededQuota = (error as? IdentityFailure)?.code == .limitExceeded
-                addProblem(error, of: grant, at: indexByKey[grant.key])
-                break
+        var waiting: [GrantChange] = []
+        var hasRemovedAdmin = false
+        for change in changes {
+            // The caller may need a waiting grant to go on.
+            if change.removesAdmin, !hasRemovedAdmin {
+                hasRemovedAdmin = true
+                waiting = retry(waiting, &made)
             }
+            if !rehearse(change, &made) { waiting.append(change) }
         }
+        for change in retry(waiting, &made) { _ = rehearse(change, &made, mayWait: false) }
         return made
+    }
+
+    /// - Returns: The changes that must still wait.
+    private mutating func retry(_ changes: [GrantChange], _ made: inout [GrantChange]) -> [GrantChange] {
+        let waiting = changes.filter { !rehearse($0, &made) }
+        // A chain of changes that wait for each other often runs in one direction.
+        return waiting.count == changes.count ? waiting : retry(waiting.reversed(), &made)
+    }
+
+    /// Looks the grant up again, since an earlier change may have withdrawn it, or pinned its repository.
+    ///
+    /// - Returns: False if the change must wait.
+    private mutating func rehearse(_ change: GrantChange, _ made: inout [GrantChange], mayWait: Bool = true) -> Bool {
+        guard let grant = change.item, plan.remarks.problems.isEmpty else { return true }
+        var change = change
+        do {
+            if case .editable(let current) = try editor.lookUp(grant) { change.old = current }
+            guard change.old != change.new else { return true }
+            let old = mayConflict(grant) ? editor : nil
+            try editor.applyIgnoringApprovals(change)
+            if let old, let bypass = try editor.refusedBypass(by: change, since: old.identities) {
+                if mayWait {
+                    editor = old
+                    return false
+                }
+                unavoidableBypass = bypass
+            }
+            made.append(change)
+        } catch {
+            hasExceededQuota = (error as? IdentityFailure)?.code == .limitExceeded
+            addProblem(error, of: grant, at: indexByKey[grant.key])
+        }
+        return true
+    }
+
+    /// Whether the grant may conflict with one that ends. The check of the final state finds all other conflicts.
+    private func mayConflict(_ grant: DeclaredGrant) -> Bool {
+        grant.kind == .role ? !losingGrantees.isEmpty : doesRoleLose || losingGrantees.contains(grant.name)
     }
 
     private mutating func addProblem(_ error: any Error, of grant: DeclaredGrant, at index: Int?) {
         plan.remarks.problems.append(
             .init(grantIndex: index, message: "\(grant.label): \(GrantEditor.message(of: error))"))
     }
+}
+
+extension Change where Item == DeclaredGrant {
+    /// Whether a grant ends, or gets other terms.
+    var endsOldItem: Bool { old != nil && !changesOnlyOwners }
+
+    fileprivate var removesAdmin: Bool { new == nil && item?.right == .admin }
 }
 
 extension GrantPlan {

@@ -92,6 +92,19 @@ struct ChangeRevocationRequest: AdminRequest {
     func answer(on node: NodeContext) async throws { try await change.apply(in: account, on: node) }
 }
 
+/// Waits briefly until the regions that share the account have its grants.
+struct ConfirmGrantsRequest: AdminRequest {
+    let account: String
+
+    static let path = ["apply", "_0", "confirmGrants"]
+    static let impact = AdminImpact.harmless
+    var auditFields: AuditFields? { nil }
+
+    func answer(on node: NodeContext) async throws -> RegionConfirmation {
+        try await RevocationQuery(account: try accountID(account).description).answer(on: node)
+    }
+}
+
 /// Records the files that manage a provider or a receiver.
 struct SetManagedByRequest: AdminRequest {
     enum ItemKind: String, Codable { case provider, receiver }

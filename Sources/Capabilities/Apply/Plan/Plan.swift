@@ -50,6 +50,9 @@ struct Plan {
     let updateBeforeReplacement: AppliedSettings.Update?
     /// How many of the unapplied items are providers, receivers or sign-in.
     let unappliedSettingCount: Int
+    /// Whether the regions that share the account must confirm: if a grant ends or changes, and if none is written,
+    /// since the run may repeat one that they have not confirmed.
+    let needsRegionConfirmation: Bool
     private let roleARNPrefix: String?
 
     /// Either part is nil if it is not applied.
@@ -65,6 +68,8 @@ struct Plan {
         updates = node?.updates ?? []
         updateBeforeReplacement = node?.updateBeforeReplacement
         unappliedSettingCount = node?.remarks.unappliedCount ?? 0
+        let writes = grants.map { ($0.withdrawals + $0.changes).filter { !$0.changesOnlyOwners } }
+        needsRegionConfirmation = writes.map { $0.isEmpty || $0.contains(where: \.endsOldItem) } ?? false
         roleARNPrefix = grants?.roleArnPrefix
         for case let part? in [node?.remarks, grants?.remarks] { remarks.add(part) }
     }
@@ -73,6 +78,14 @@ struct Plan {
 
     /// Whether the file is applied, and nothing else gives access.
     var matches: Bool { !hasDifferences && otherRights == [] }
+
+    /// Nil if all of the file can be applied.
+    var unappliedFailure: CommandFailure? {
+        guard remarks.unappliedCount > 0 else { return nil }
+        let items = unappliedSettingCount == 0 ? "grants" : "entries"
+        return CommandFailure(
+            "\(remarks.unappliedCount) of the file's \(items) could not be applied; see 'drift' for why")
+    }
 
     /// The steps as the command prints them, with what follows from each.
     var summaries: [ChangeSummary] {

@@ -1,6 +1,6 @@
 internal import API
 internal import AuditRecords
-internal import Operator
+package import Operator
 
 /// Lists the paired regions for `conclave region list`. The node contacts each of them.
 struct ListRegions: AdminQuery {
@@ -33,4 +33,8 @@ struct ListRegionsRequest: AdminRequest {
     func answer(on node: NodeContext) async throws -> RegionList {
         RegionList(regions: try await node.regionHandler().list().map(RegionList.Row.init))
     }
+}
+
+extension AdminClient {
+    package func pairedRegions() throws -> [String] { try send(ListRegionsRequest()).regions.map(\.region) }
 }

@@ -9,8 +9,8 @@ internal import JSON
 internal import NIOCore
 internal import Operator
 
-/// `makeGrant` and `revoke` are clients of the public API, and only edit a role's trust policy (`makeGrant` creates the role if
-/// needed).
+/// `grant` and `revoke` are clients of the public API, and only edit a role's trust policy. `grant` creates the role if
+/// needed.
 extension SignInCommands {
     struct Grant: AsyncParsableCommand {
         enum Term: String, ResettableTerm { case requireMfa = "require-mfa" }
@@ -55,9 +55,7 @@ extension SignInCommands {
                     + (grant.requiresSecondFactor ? ", with a second factor.\n" : ".\n")
                     + (result.created ? nextStepHint : "")
             ).print(as: options.format)
-            if let warning = target.warning(settings) {
-                FileHandles.printToStandardError("Warning: \(warning.asOneLine)")
-            }
+            if let warning = target.warning(settings) { FileHandles.warn(warning.asOneLine) }
             if !result.created { await client.warnOfBypassedApprovals(inRole: target.name) }
         }
 
@@ -93,7 +91,8 @@ extension SignInCommands {
         static let configuration = CommandConfiguration(
             commandName: "revoke", abstract: "Remove what 'conclave sign-in grant' added to a role's trust policy.",
             discussion: """
-                Renewals fail from now on, and credentials expire within 15 minutes. 'conclave sign-in end' does not wait for that.
+                Renewals fail from now on, and credentials expire within 15 minutes. 'conclave sign-in end' does not wait for that. \
+                The exit status is 1 while a region that shares the account has not confirmed.
 
                 Example:
                   conclave sign-in revoke --group payments --role payments
@@ -107,29 +106,35 @@ extension SignInCommands {
             let grant = try await target.makeGrant(
                 try await GrantOptions.fetchSettings(by: client), requiresSecondFactor: false, by: client)
             let advice = "'conclave with aws iam get-role --role-name \(target.name.asOneLine)' shows the trust policy"
-            var hasSeenGrant = false
+            let check = try await RevocationCheck(client)
+            var isRemoved = false
             let (arn, policy) = try await client.editingPolicy {
                 guard let role = try await target.fetchRole(by: client) else {
                     throw CommandFailure(
                         "there is no role '\(target.name.asOneLine)'; 'conclave with aws iam list-roles' lists the roles"
                     )
                 }
-                guard let policy = grant.removing(from: role.policy) else {
-                    // Somebody else has removed it, or an earlier attempt whose answer was lost.
-                    if hasSeenGrant { return (role.arn, role.text) }
-                    throw CommandFailure("the role has no such grant, so nothing was changed; \(advice)")
-                }
-                hasSeenGrant = true
+                // On a later attempt, somebody else has removed it, or an earlier attempt whose answer was lost.
+                guard let policy = grant.removing(from: role.policy) else { return (role.arn, role.text) }
+                isRemoved = true
                 try await client.replaceTrustPolicy(role.text, with: policy, ofRole: target.name)
                 return (role.arn, policy)
             }
-            try CommandReport(
-                GrantResult(role: arn, changed: true, created: false),
-                text: "Removed the grant. Credentials that were issued by it expire within 15 minutes.\n"
-            ).print(as: options.format)
-            if grant.isMentioned(in: policy) {
-                FileHandles.printToStandardError("Another statement has the same name in it: \(advice).")
+            let regions = await check.confirmation(ofGrant: "\(target.granteeDescription) \(arn)", isRemoved: isRemoved)
+            guard isRemoved || regions.isRepeat else {
+                throw CommandFailure("the role has no such grant, so nothing was changed; \(advice)")
             }
+            defer {
+                if grant.isMentioned(in: policy) {
+                    FileHandles.printToStandardError("Another statement has the same name in it: \(advice).")
+                }
+            }
+            try CommandReport(
+                regions.adding(to: GrantResult(role: arn, changed: isRemoved, created: false)),
+                text: (isRemoved ? "Removed the grant." : "An earlier run has removed the grant.")
+                    + " Credentials that were issued by it expire within 15 minutes.\n" + regions.text,
+                failure: regions.failure
+            ).print(as: options.format)
         }
     }
 

@@ -24,6 +24,17 @@ enum Schedule {
         /// The length of the secret's rotation window, which `--every` keeps.
         let window: String?
 
+        /// Returns nil if the stored rules stay as they are.
+        init?(_ given: Schedule?, resetsWindow: Bool, stored: JSONValue?) {
+            let kept =
+                stored?["ScheduleExpression"]?.text.map(Schedule.expression)
+                ?? stored?["AutomaticallyAfterDays"]?.integer(in: 1...1_000).map { Schedule.days(Int64($0)) }
+            let storedWindow = stored?["Duration"]?.text
+            guard let schedule = given ?? (resetsWindow && storedWindow != nil ? kept : nil) else { return nil }
+            self.schedule = schedule
+            window = resetsWindow ? nil : storedWindow
+        }
+
         func write(to json: inout JSONWriter) {
             switch schedule {
             case .days(let days): json.member("AutomaticallyAfterDays", days)

@@ -21,7 +21,7 @@ struct SecretRotate: AsyncParsableCommand {
 
             With one user, logins fail until the application has read the new password; --admin avoids that. If a \
             rotation is unfinished, this command retries and finishes that one. The schedule, its window, the function \
-            and the set-up stay as they are, unless you give their options.
+            and the set-up stay as they are, unless you give their options. --reset window returns the window to its default.
 
             A personal login holds JSON like {"username": "alice"}. Its first rotation needs both --function and --every.
 
@@ -31,6 +31,8 @@ struct SecretRotate: AsyncParsableCommand {
             Example:
               conclave secret rotate prod/shop/DATABASE_URL --every 30d --admin prod/dba/keeper
             """)
+
+    enum Term: String, ResettableTerm { case window }
 
     private struct Outcome: Encodable {
         let name: String
@@ -53,6 +55,7 @@ struct SecretRotate: AsyncParsableCommand {
         help: .init("How long to wait. (default: \(RotationWaiter.defaultTimeoutSeconds))", valueName: "seconds"))
     var timeoutSeconds: String?
 
+    @OptionGroup var reset: ResetOption<Term>
     @OptionGroup(title: "Set-up options") var login: LoginOptions
     @OptionGroup var confirmation: Confirmation<PlainConsent>
     @OptionGroup var options: ClientOptions
@@ -88,9 +91,8 @@ struct SecretRotate: AsyncParsableCommand {
         }
         let waiter = try await RotationWaiter(secret: client.id, client: client.client)
         Interruption.startDeferring()
-        let rules = schedule.map {
-            Schedule.Rules(schedule: $0, window: metadata.json["RotationRules"]?["Duration"]?.text)
-        }
+        let rules = Schedule.Rules(
+            schedule, resetsWindow: reset.contains(.window), stored: metadata.json["RotationRules"])
         let token = try await start(with: function?.arn, rules, &client, functionClient: setup.functionClient)
         do {
             let notes = try await waitForRotation(
@@ -173,13 +175,10 @@ struct SecretRotate: AsyncParsableCommand {
             answer = try await sendRotateSecret(
                 secret, token: pendingVersion ?? newVersion, function: function, schedule: schedule)
         }
-        if let window = schedule?.window, answer.code == "InvalidParameterException",
-            answer.refusal.contains("rotation window")
-        {
+        if let window = schedule?.window, answer.code == "InvalidParameterException" {
             throw CommandFailure(
-                "nothing was changed, because the secret's rotation window of \(window.asOneLine) is too long for this "
-                    + "schedule; set both in the console, or with 'conclave with aws secretsmanager rotate-secret --rotation-rules'"
-            )
+                "\(answer.refusal.asOneLine)\nThe secret has a rotation window of \(window.asOneLine). "
+                    + "If that does not fit the schedule, add --reset window.")
         }
         // Like AWS, RotateSecret reports a missing function as one that it may not invoke.
         if let function, answer.code == SingleSecretClient.accessDeniedCode,

@@ -7,7 +7,7 @@ internal import Identities
 ///
 /// A declared grant undoes a ``GrantRevocation`` if the two share a caller, a right and a name, and the grants that are
 /// left do not give that shared part on terms as lax.
-struct RevocationCheck {
+struct RevocationRule {
     /// Why a declared grant is not applied.
     struct Conflict {
         /// The revocations that the grant would undo.
