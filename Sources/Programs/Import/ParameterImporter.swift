@@ -42,7 +42,7 @@ struct ParameterImporter {
             name: name,
             result: existingVersions.isEmpty ? .created : plan.conflicts.isEmpty ? .completed : .overwritten,
             reason: plan.versionOffset.flatMap { $0 > 0 ? "its version \($0 + 1) is version 1 in the cluster" : nil },
-            skipped: lost)
+            skipped: plan.lostKeys(after: nil).map(SourceProtections.phrase(forKey:)))
     }
 
     private mutating func execute(

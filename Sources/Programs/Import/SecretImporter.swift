@@ -214,7 +214,7 @@ package struct SecretImporter {
         if let history { try await importHistory(history, name) }
         return ImportReport.Entry(
             name: name, result: isNew ? .created : differingLabels.isEmpty ? .completed : .overwritten,
-            reason: removal.map { "it " + $0 }, skipped: lost)
+            reason: removal.map { "it " + $0 }, skipped: item.protections?.notCopied(losing: lost) ?? [])
     }
 
     /// Returns the top-level members of `old` that `new` lacks. Only a JSON object has members.

@@ -20,12 +20,23 @@ struct AccessComparison<Analyzer: ValueAccessAnalyzer> {
         self.principals = principals
     }
 
-    func endedProtections() throws -> [EndedProtection] {
-        try readers().compactMap(endedDenyOrKey) + endedApprovals()
+    func endedProtections() throws -> [EndedProtection] { try outcome().ended }
+
+    /// - Returns: Also those ``readers()`` for whom no Deny or key ends.
+    func outcome() throws -> (ended: [EndedProtection], rightfulReaders: [AnalyzedPrincipal]) {
+        var (ended, rightfulReaders): ([EndedProtection], [AnalyzedPrincipal]) = ([], [])
+        for reader in try readers() {
+            if let protection = try endedDenyOrKey(for: reader) {
+                ended.append(protection)
+            } else {
+                rightfulReaders.append(reader.analyzed)
+            }
+        }
+        return (try ended + endedApprovals(), rightfulReaders)
     }
 
     /// Returns those who may read the target, and to whom a Deny or a key could apply.
-    func readers() throws -> [ComparedPrincipal] {
+    private func readers() throws -> [ComparedPrincipal] {
         try principals.all(
             named: source.namedPrincipals() + target.namedPrincipals(), source: source.grantName,
             target: target.grantName

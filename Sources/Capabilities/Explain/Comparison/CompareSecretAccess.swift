@@ -9,15 +9,16 @@ internal import State
 extension Service {
     static let accessComparison = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [CompareSecretAccess.self],
-        writeMode: .afterBarrier, recordedParameters: RecordedParameters("Copies SourceId SourceVersionId TargetId"),
+        writeMode: .afterBarrier,
+        recordedParameters: RecordedParameters("Copies SourceId SourceVersionId TargetId AssumeOpenTarget"),
         secretMembers: [], requiredComponents: []
     ).servingFailover()
 }
 
 /// Tells a caller which protections a copy of a secret would end, and what a new target must get to keep the others.
 ///
-/// It needs no permission of its own, so that a grant to write suffices for a copy. It answers only about copies that
-/// the caller could make.
+/// It needs no permission of its own, so that a grant to write suffices for a copy. It answers only about secrets that
+/// the caller may read, and targets that they may write.
 enum CompareSecretAccess: Operation {
     static let name = "CompareSecretAccess"
     static let cost = CostClass.query
@@ -33,11 +34,14 @@ enum CompareSecretAccess: Operation {
         let sourceVersionID: VersionID?
         /// Nil if the target is in another cluster.
         let targetID: String?
+        /// For a copy that another identity writes: the target is not looked up, and counts as readable by everybody.
+        let assumesOpenTarget: Bool
 
         init(reading members: inout Members) {
             sourceID = members.required("SourceId", StringShape(1...2_048))
             sourceVersionID = members.optional("SourceVersionId", Shapes.versionID).map { VersionID($0) }
             targetID = members.optional("TargetId", StringShape(1...2_048))
+            assumesOpenTarget = members.optional("AssumeOpenTarget", BooleanShape()) ?? false
         }
     }
 
@@ -89,7 +93,7 @@ enum CompareSecretAccess: Operation {
                 json.member("SourcePolicy", plan.sourcePolicy.rawValue)
                 json.member("SourceKmsKeyId", ifPresent: plan.sourceKeyARN)
                 guard let target = plan.target else { return }
-                json.member("TargetExists", target.exists)
+                if let exists = target.exists { json.member("TargetExists", exists) }
                 let ended = EndedProtection.describe(target.ended, withNames: withNames && target.isInCallersAccount)
                 json.array("EndedProtections", ended) { json, protection in
                     json.object {

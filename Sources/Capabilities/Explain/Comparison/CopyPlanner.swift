@@ -22,7 +22,8 @@ struct CopyPlanner {
     }
 
     struct TargetPlan {
-        let exists: Bool
+        /// Nil if the target was not looked up.
+        let exists: Bool?
         /// Whether both secrets are in the caller's account.
         let isInCallersAccount: Bool
         var ended: [EndedProtection] = []
@@ -38,6 +39,9 @@ struct CopyPlanner {
 
     /// Stands for the random end of a new secret's ARN.
     private static let plannedSuffix = ARNSuffix("000000") ?? .random()
+
+    private static let openPolicy =
+        #"{"Statement":[{"Effect":"Allow","Principal":"*","Action":"secretsmanager:GetSecretValue","Resource":"*"}]}"#
 
     private let call: Call
     private let permissions: CallerPermissions
@@ -62,9 +66,33 @@ struct CopyPlanner {
             var plan = Plan(
                 sourcePolicy: policy.map { $0.hasDeny ? .denies : .allows } ?? .none,
                 sourceKeyARN: key?.arn(in: services.scope))
-            plan.target = try copy.targetID.map { try planTarget($0, from: source, key: key) }
+            plan.target = try copy.targetID.map {
+                try copy.assumesOpenTarget
+                    ? planOpenTarget($0, from: source, key: key) : planTarget($0, from: source, key: key)
+            }
             return .success(plan)
         } catch let problem as Problem { return .failure(problem) }
+    }
+
+    /// Finds every protection that a target of this name could end, whatever its own policy allows.
+    private mutating func planOpenTarget(_ id: String, from source: Secret, key: KeyID?) throws -> TargetPlan {
+        guard let name = address(of: id)?.key.name else { throw Problem.target }
+        let principals = try principals(of: source.record.account)
+        var target = planned(name, in: source.record.account)
+        target.policy = Self.openPolicy
+        let comparison = try AccessComparison(
+            from: SecretAccessAnalyzer(
+                source.attributes, record: source.record, key: key.map(KeyName.key), principals.account),
+            to: SecretAccessAnalyzer(target, key: nil, principals.account), among: principals)
+        return TargetPlan(
+            exists: nil, isInCallersAccount: source.record.account == call.account,
+            ended: try comparison.endedProtections())
+    }
+
+    private func planned(_ name: SecretName, in account: AccountID) -> SecretAccessAttributes {
+        SecretAccessAttributes(
+            arn: services.scope.arn(account: account, SecretReference(name: name, suffix: Self.plannedSuffix)),
+            primaryRegion: services.scope.region, type: nil, tags: [], policy: nil, rotationFunction: nil)
     }
 
     private mutating func planTarget(_ id: String, from source: Secret, key: KeyID?) throws -> TargetPlan {
@@ -88,10 +116,7 @@ struct CopyPlanner {
                 principals.account)
             plan.ended = try AccessComparison(from: before, to: after, among: principals).endedProtections()
         } else {
-            var target = SecretAccessAttributes(
-                arn: services.scope.arn(
-                    account: call.account, SecretReference(name: address.key.name, suffix: Self.plannedSuffix)),
-                primaryRegion: services.scope.region, type: nil, tags: [], policy: nil, rotationFunction: nil)
+            var target = planned(address.key.name, in: call.account)
             if let policy = try carriedPolicy(from: source.attributes, to: target) {
                 (target.policy, plan.policy) = policy
             }
@@ -105,21 +130,21 @@ struct CopyPlanner {
         return plan
     }
 
-    /// Takes the key, unless it keeps nobody from the source who would read the target, and would only lock the
-    /// target's own readers out. The key of staging would do that to production.
+    /// Takes the key, unless it would lock out a rightful reader of the target, as the key of staging would in
+    /// production.
     private func compare(
         _ source: SecretAccessAnalyzer, to target: SecretAccessAttributes, offering key: KeyID?,
         among principals: ComparedPrincipals
     ) throws -> (ended: [EndedProtection], key: KeyID?) {
         let plain = try AccessComparison(
             from: source, to: SecretAccessAnalyzer(target, key: nil, principals.account), among: principals)
-        let ended = try plain.endedProtections()
+        let (ended, rightfulReaders) = try plain.outcome()
         guard let key else { return (ended, nil) }
         let keyed = try SecretAccessAnalyzer(target, key: .key(key), principals.account)
-        if ended.isEmpty {
-            let locksOut = try plain.readers().contains { try keyed.decryptionReasons(of: $0.analyzed) == nil }
-            return ([], locksOut ? nil : key)
+        guard try rightfulReaders.allSatisfy({ try keyed.decryptionReasons(of: $0) != nil }) else {
+            return (ended, nil)
         }
+        guard !ended.isEmpty else { return ([], key) }
         return (try AccessComparison(from: source, to: keyed, among: principals).endedProtections(), key)
     }
 

@@ -35,15 +35,21 @@ struct AnalyzedRequest {
         policies.conditionalAccess(of: request, resourcePolicy: resourcePolicy, isUnknown: isUnknown, context: context)
     }
 
-    /// False if surely no Deny applies. Much cheaper than ``evaluate()``.
-    var mayBeDenied: Bool {
+    /// Equals that of ``evaluate()``, and is usually much cheaper.
+    var isPossible: Bool { certainDecision?.isAllowed ?? evaluate().isPossible }
+
+    /// False if surely no Deny applies.
+    var mayBeDenied: Bool { certainDecision?.isForbidden ?? true }
+
+    /// Nil if the decision depends on an unknown key.
+    private var certainDecision: Decision? {
         var usedUnknownKey = false
         let decision = policies.decide(request, resourcePolicy: resourcePolicy) { key in
             guard isUnknown(key) else { return context(key) }
             usedUnknownKey = true
             return nil
         }
-        return decision.isForbidden || usedUnknownKey
+        return usedUnknownKey ? nil : decision
     }
 
     func denials() -> [Denial] {

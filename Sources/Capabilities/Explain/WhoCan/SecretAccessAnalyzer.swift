@@ -206,7 +206,7 @@ extension SecretAccessAnalyzer: ValueAccessAnalyzer {
     }
 
     func allowsReading(by principal: AnalyzedPrincipal) -> Bool {
-        conditionalAccess(of: Self.read, by: principal).allSatisfy(\.isPossible)
+        requests(for: Self.read, by: principal).allSatisfy(\.isPossible)
     }
 
     func readDenials(of principal: AnalyzedPrincipal) -> [AnalyzedRequest.Denial] {

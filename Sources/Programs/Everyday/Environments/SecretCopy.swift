@@ -2,6 +2,8 @@ internal import AWSClient
 internal import AgentConfig
 internal import ArgumentParser
 internal import CommandLine
+internal import Encodings
+internal import HTTPClient
 internal import Import
 internal import JSON
 internal import SecretReader
@@ -15,7 +17,7 @@ struct SecretCopy: AsyncParsableCommand {
 
             A new secret gets the Deny statements and the KMS key of its source, if you may set them. A secret is refused \
             if somebody would gain access because a Deny, an approval or a key stops applying. Policies and keys cannot \
-            be copied to another cluster, so a secret that has one is refused until its target has its own.
+            be copied to another cluster, so a secret that has one is refused until its target has a key of its own and the same Deny statements.
 
             Values keep every byte. Nothing is written if a copy looks like a mistake, such as plain text in place of a \
             JSON object.
@@ -62,14 +64,14 @@ struct SecretCopy: AsyncParsableCommand {
             let progress = ProgressLine("Listing")
             defer { progress.end() }
             let jobs = from.isFolder ? try await folderJobs(from, to) : [try await singleJob(from, to)]
-            let isOneAccount = try await isSameAccount(jobs.lazy.map(\.source).first { !$0.arn.isEmpty }, to)
-            if from.isFolder, isOneAccount, let job = jobs.first(where: { $0.target.hasPrefix(from.id) }) {
+            let route = try await route(of: jobs.lazy.map(\.source).first { !$0.arn.isEmpty }, from, to)
+            if from.isFolder, route == .oneIdentity, let job = jobs.first(where: { $0.target.hasPrefix(from.id) }) {
                 throw CommandFailure(
                     "the copy \(job.target) would be inside its source \(from.id); choose another folder")
             }
             var copier = SecretCopier(
                 from: from, to: to,
-                protections: CopyProtections(of: jobs, from: from.client, to: to.client, isOneAccount: isOneAccount),
+                protections: CopyProtections(of: jobs, from: from.client, to: to.client, route: route),
                 overwrites: overwrite, merges: merge, dropsProtection: dropProtection, isDryRun: dryRun)
             if !force { try await findDoubts(about: jobs, from, to, copier, progress).refuse(unlessForced: false) }
             var report = ImportReport(dryRun: dryRun)
@@ -171,14 +173,27 @@ struct SecretCopy: AsyncParsableCommand {
         return jobs
     }
 
-    /// Two profiles may lead to the same account. An ARN ends with random characters, so it shows whether they do.
-    private func isSameAccount(_ sourceSecret: SecretMetadata?, _ to: SecretLocation) async throws -> Bool {
-        guard options.fromProfile != options.toProfile else { return true }
+    /// Two profiles may lead to the same account. Whatever cannot be found out counts as the same.
+    private func route(of secret: SecretMetadata?, _ from: SecretLocation, _ to: SecretLocation) async throws
+        -> CopyProtections.Route
+    {
+        guard options.fromProfile != options.toProfile else { return .oneIdentity }
         // A successor has the same ARNs.
-        guard !options.isSourceOutdated, let sourceSecret,
-            try await !to.client.lacksPermission("secretsmanager:DescribeSecret", on: sourceSecret.name)
-        else { return false }
-        var secret = SingleSecretClient(id: sourceSecret.name, client: to.client)
-        return try await secret.send("DescribeSecret").json?["ARN"]?.text == sourceSecret.arn
+        guard !options.isSourceOutdated else { return .separate }
+        if let secret, try await !to.client.lacksPermission("secretsmanager:DescribeSecret", on: secret.name) {
+            // An ARN ends with random characters, so it shows whether both sides have the same secret.
+            let answer = try await to.client.call("DescribeSecret") { $0.member("SecretId", secret.name) }
+            if answer.json?["ARN"]?.text == secret.arn {
+                let isUnreadable = try await to.client.lacksPermission("secretsmanager:GetSecretValue", on: secret.arn)
+                return isUnreadable ? .twoIdentities : .oneIdentity
+            }
+            // Clusters of different regions may still share the account.
+            let isAnswered = answer.status == 200 || answer.code == SingleSecretClient.notFoundCode
+            if isAnswered, from.client.settings.region == to.client.settings.region { return .separate }
+        }
+        var source = secret.flatMap { ARN($0.arn) }
+        if source == nil { source = try? await from.client.callerARN(as: ARN.self) }
+        guard let source, let target = try? await to.client.callerARN(as: ARN.self) else { return .twoIdentities }
+        return source.account == target.account ? .twoIdentities : .separate
     }
 }
