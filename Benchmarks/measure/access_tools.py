@@ -113,7 +113,7 @@ def time_apply(count: int, node: Node, provider: ScriptedProvider) -> dict[str, 
     return {
         "apply": run("-", "--yes", text=text, rounds=1),
         "apply --dry-run": run("-", "--dry-run", text=text),
-        "apply --export": run("--export"),
+        "apply --export": run("--export", "--name", "benchmark"),
         "apply, removing all": run("-", "--yes", text="{name: benchmark, grants: []}", rounds=1),
     }
 

@@ -177,6 +177,6 @@ def test_a_file_gives_exports_and_prunes_the_grant(node, provider, tmp_path):
     assert "only for a team or a person" in apply(node, tmp_path, {"role": "app", "audit": True}).stderr
     assert f"team {team}: audit\n" in apply(node, tmp_path, {"team": team, "audit": True}).stdout
     person = Person(node, provider, team)
-    assert re.search(rf"team: {team}\W+audit: true", person.run("apply", "--export").stdout)
+    assert re.search(rf"team: {team}\W+audit: true", person.run("apply", "--export", "--name", "any").stdout)
     apply(node, tmp_path)
     assert "You may not" in person.run("apply", "--export").stderr

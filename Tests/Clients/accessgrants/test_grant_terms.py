@@ -12,6 +12,7 @@ from support.grants import access, call
 from support.marks import LONG
 from support.node import new_name
 from support.operator import conclave, refusal
+from support.sign_in import ScriptedProvider, enable
 
 pytestmark = pytest.mark.about("accessgrants")
 
@@ -56,6 +57,7 @@ def test_repeated_grant_keeps_each_term_and_reset_clears_it(node, kind):
             assert grant().items() >= {"changed": False, "grant": full}.items()
         expected = {name: value for name, value in (full | cleared).items() if value is not None}
         assert grant("--reset", term)["grant"] == expected, term
+        value = [*value, "--approvers", "sec"] if term == "for" else value
         assert grant(f"--{term}", *value)["grant"] | {"expires_at": 0} == full | {"expires_at": 0}, term
 
 
@@ -72,6 +74,27 @@ def test_only_consent_ends_an_approval(node):
     done = access(node, *words[1:], "--reset", "all", "--yes")
     assert done.stdout.startswith(f"Granted: the team {team} can read a/*\n")
     assert "need --approvers" in conclave(*words, "--show-names", **node.client_environment()).stderr
+
+
+@LONG
+def test_time_limit_alone_does_not_end_a_permanent_approval(node):
+    grant = ("grant", "--team", new_name("team"), "--read", "a/*")
+    access(node, *grant, "--approvers", "sec")
+    error = refusal(conclave("access", *grant, "--for", "1h", "--yes", **node.client_environment()))
+    assert "give --person" in error and "give its approvers again" in error
+    assert "Already granted" in access(node, *grant).stdout
+
+
+@LONG
+def test_grant_for_a_new_issuer_keeps_the_terms_of_the_former(own_node, provider, tmp_path):
+    enable(own_node, provider, "--mfa-amr", "otp")
+    grant = granter(own_node)
+    former = grant(*ALL_TERMS)["grant"]
+    with ScriptedProvider(tmp_path) as other:
+        enable(own_node, other, "--mfa-amr", "otp")
+        repeated = grant()["grant"]
+    assert repeated["issuer"] != former["issuer"] and repeated["expires_at"]
+    assert repeated | {"issuer": 0, "expires_at": 0} == former | {"issuer": 0, "expires_at": 0}
 
 
 @LONG

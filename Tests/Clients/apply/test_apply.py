@@ -60,6 +60,7 @@ def test_the_guide_works_as_printed(own_node, provider, secrets, tmp_path, monke
     enable(own_node, provider)
     own_node.client(service="iam").create_user(UserName="shop")
     access(own_node, "grant", "--user", "shop", "--read", "prod/shop/")
+    assert len({apply(own_node, "--export").splitlines()[0] for _ in range(2)}) == 2, "no two files share a name"
     assert apply(own_node, *export) == "name: production\ngrants:\n  - user: shop\n    read: prod/shop/*\n"
     file = tmp_path / "access.yaml"
     file.write_text(grants)
@@ -67,7 +68,7 @@ def test_the_guide_works_as_printed(own_node, provider, secrets, tmp_path, monke
     assert "add --yes" in apply(own_node, file, status=2)
     apply(own_node, *write)
     assert apply(own_node, *check) == "The cluster matches the file.\n"
-    assert apply(own_node, "--export").startswith("name: production\n")
+    assert "this one replaces: production" in apply(own_node, "--export", status=2)
     assert apply(own_node, "--export", "--name", "other").startswith("name: other\n")
     rows = call(own_node, None, "ListAccessGrants")["Grants"]
     assert [row["ManagedBy"] for row in rows] == [["production"]] * 7
@@ -260,7 +261,9 @@ def test_one_file_sets_up_a_new_node_and_changes_its_issuer(own_node, provider, 
         linked = write(receivers=[{"name": "copy", "kind": "slack"}])
         assert "link to another file" in on_node(node, linked, *arguments, status=2)
         on_node(node, write(providers=[], receivers=[], grants=sections["grants"]), *arguments)
-        assert re.search(r"providers: \[\].*every: 6h.*receivers: \[\]", on_node(node, "--export"), re.DOTALL)
+        assert re.search(
+            r"providers: \[\].*every: 6h.*receivers: \[\]", on_node(node, "--export", "--name", "any"), re.DOTALL
+        )
 
         file = write(sign_in=sign_in_at(other, node), grants=sections["grants"])
         assert "--allow-new-issuer" in on_node(node, file, *arguments, status=2)

@@ -184,7 +184,7 @@ def test_provider_and_sign_in_stay_as_an_operator_left_them(own_node, provider, 
         admin_output(node, "operator", "provider", "allow", other.url, "--ca-file", other.ca_file)
         admin_output(node, "sign-in", "disable")
         assert "sign-in was disabled by hand" in run(file, 2)
-        assert "sign-in" not in on_node(node, "--export")
+        assert "sign-in" not in on_node(node, "--export", "--name", "any")
         enable(node, provider, "--session-limit", "8h")
         run(file, 0)
         run(write(providers=[]), 0)
@@ -238,7 +238,7 @@ def test_receiver_stays_as_an_operator_left_it(own_node, write, tmp_path):
     admin_output(node, "notify", "remove", "ops")
     for _ in range(2):
         assert "receiver ops was removed by hand" in run(receivers, 2)
-        assert "receivers: []" in on_node(node, "--export")
+        assert "receivers: []" in on_node(node, "--export", "--name", "any")
 
     admin_output(node, "notify", "add", "ops", "--kind", "slack", "--url-file", new_url_file)
     merge(node, write(receivers=receivers), 0, run=on_node)

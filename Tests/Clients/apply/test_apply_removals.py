@@ -99,6 +99,17 @@ def test_grant_of_no_file_counts_against_an_approval(node, write):
 
 
 @LONG
+def test_single_write_defeats_no_approval(node):
+    team = new_name("team")
+    put_grant(node, Team=team, Pattern="a/db", Approvers="security")
+    query = {"name": "raw", "grants": [{"kind": "team", "name": "other", "right": "read", "pattern": "a/*"}]}
+    (change,) = call(node, None, "PlanAccessGrants", query=json.dumps(query))["changes"]
+    change["new"]["item"]["name"] = team
+    assert "an approval could be bypassed" in str(call(node, None, "ApplyAccessGrant", **change))
+    assert grants_of(node, team) == [("a/db", True)]
+
+
+@LONG
 def test_each_term_ends_when_it_leaves_the_file(own_node, provider, write, tmp_path):
     """Takes the optional keys out one by one. The error for an unknown key lists them, so none can be forgotten."""
     node, ca = own_node, provider.ca_file.read_text()
@@ -136,6 +147,6 @@ def test_each_term_ends_when_it_leaves_the_file(own_node, provider, write, tmp_p
                 report = json.loads(on_node(node, file(required | terms), *flags, "--format=json").splitlines()[0])
                 (change,) = report["changes"]
                 assert any(line.startswith(f"{term}: ") for line in change["details"]), change
-                exported = yaml.safe_load(on_node(node, "--export"))[section]
+                exported = yaml.safe_load(on_node(node, "--export", "--name", "any"))[section]
                 assert (exported[0] if isinstance(exported, list) else exported).get(term) != value
                 on_node(node, file(required | terms), *flags, "--dry-run")

@@ -45,7 +45,7 @@ KEEP_TERMS = {
 # Its terms depend on the grantee. The named test sets, keeps and resets each.
 GRANT, GRANT_TEST = "access grant", ("accessgrants/test_grant_terms.py", "test_repeated_grant_keeps_each_term")
 # `test_a_rotation_keeps_its_schedule_and_window` checks this one, and rotation/test_in_place.py its set-up.
-KEEP_WITHOUT_RESET = {"secret rotate"}
+ROTATE = "secret rotate"
 # These refuse to change what exists.
 CREATE_ONLY = {"notify add", "function create", "operator account create", "operator init", "setup"} | {
     f"operator seal add {kind}" for kind in ("file", "credential", "kms", "tpm", "shares")
@@ -272,9 +272,9 @@ def succeed(done: Any) -> Any:
 
 def test_every_command_is_classified(commands):
     without = {f"{group} {name}".strip() for group, names in NO_TERMS.items() for name in names.split()}
-    kinds = [set(KEEP_TERMS), {GRANT}, KEEP_WITHOUT_RESET, CREATE_ONLY, STATE_ALL_TERMS, without]
+    kinds = [set(KEEP_TERMS), {GRANT, ROTATE}, CREATE_ONLY, STATE_ALL_TERMS, without]
     assert sorted(name for kind in kinds for name in kind) == sorted(c for c in commands if not c.startswith(REGIONS))
-    assert {name for name, arguments in commands.items() if resettable(arguments)} == {GRANT, *KEEP_TERMS}
+    assert {name for name, arguments in commands.items() if resettable(arguments)} == {GRANT, ROTATE, *KEEP_TERMS}
     assert f"def {GRANT_TEST[1]}" in (REPOSITORY / "Tests/Clients" / GRANT_TEST[0]).read_text()
     connection = {name_of(one) for one in commands["whoami"]}
     for name, others in KEEP_TERMS.items():
@@ -432,4 +432,9 @@ def test_a_rotation_keeps_its_schedule_and_window(own_node, tmp_path):
             succeed(command(own_node, "secret", "rotate", "token", *words))
             stored = sm.describe_secret(SecretId="token")["RotationRules"]
             assert (stored["ScheduleExpression"], stored["Duration"]) == (schedule, "6h")
-        assert "window of 6h is too long" in refusal(command(own_node, "secret", "rotate", "token", "--every", "4h"))
+        assert "add --reset window" in refusal(command(own_node, "secret", "rotate", "token", "--every", "4h"))
+        for words, schedule in ((), "rate(2 days)"), (("--every", "4h"), "rate(4 hours)"):
+            sm.rotate_secret(SecretId="token", RotationRules=rules, RotateImmediately=False)
+            succeed(command(own_node, "secret", "rotate", "token", "--reset", "window", *words))
+            stored = sm.describe_secret(SecretId="token")["RotationRules"]
+            assert (stored["ScheduleExpression"], stored.get("Duration")) == (schedule, None)

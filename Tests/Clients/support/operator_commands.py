@@ -179,7 +179,8 @@ def prepare_fields(pair: ServedPair, provider: ScriptedProvider) -> dict[Node, d
 
     home, iam = pair.home, pair.home.client(service="iam")
     # `apply` removes only the grants that a file has declared.
-    admin_output(home, "apply", private_file("access.yaml", admin_output(home, "apply", "--export")), "--yes")
+    exported = admin_output(home, "apply", "--export", "--name", "main")
+    admin_output(home, "apply", private_file("access.yaml", exported), "--yes")
     platform = IdentityProvider(pair.directory, provider.host)
     registered = iam.create_open_id_connect_provider(Url=provider.url, ClientIDList=["sts.amazonaws.com"])
     shared = {

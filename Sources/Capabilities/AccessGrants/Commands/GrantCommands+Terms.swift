@@ -45,18 +45,24 @@ extension AccessCommands.Grant {
             id: "", issuer: "", grantee: grantee, right: target.access, pattern: try pattern ?? SecretPattern("*"))
         let client = try options.client(retryPolicy: .conflicts)
         for attempt in 1...Self.attemptsMax {
-            let stored = try await storedGrants(of: grantee, client)
-            let old = stored?.first { $0.right == key.right && $0.pattern == key.pattern }
-            let new = try merged(key, old: old, seconds: seconds, maxSeconds: maxSeconds)
-            if let old { try refuseUnclearEnd(of: old, as: new) }
+            let rows = try await listedGrants(client)
+            let stored = rows?.filter { !$0.isTrue("OtherIssuer") }.grants(to: grantee)
+            let old = stored?.first(where: key.hasScope)
+            // After a change of sign-in's issuer, each grant is repeated for the new one.
+            let former = rows?.grants(to: grantee).filter(key.hasScope)
+            let kept =
+                old ?? former?.first { $0.approval != nil } ?? former?.first(where: \.requiresSecondFactor)
+                ?? former?.first
+            let new = try merged(key, old: kept, seconds: seconds, maxSeconds: maxSeconds)
+            if let kept { try refuseUnclearEnd(of: kept, as: new) }
             // The node checks too, and knows the roles. This serves a dry run, and a node of release 0.13.0.
             let bypasses = try ApprovalCheck.bypasses(
                 from: GrantSet(grants: stored ?? []),
                 to: GrantSet(grants: (stored ?? []).filter { $0.id != old?.id } + [new]), at: 0)
             if let message = bypasses.refusal(isAccepted: true)?.message { throw CommandFailure(message.asOneLine) }
             if confirmation.isDryRun { return try printPlan(new, replacing: old, bypasses.sentences) }
-            if let old, old.approval != nil, new.approval == nil, !confirmation.isConfirmed {
-                FileHandles.printToStandardError("This ends the approval of \(old.label).".asOneLine)
+            if let kept, kept.approval != nil, new.approval == nil, !confirmation.isConfirmed {
+                FileHandles.printToStandardError("This ends the approval of \(kept.label).".asOneLine)
                 _ = try confirmation.confirm(typing: "end", options.format)
             }
             do {
@@ -106,13 +112,13 @@ extension AccessCommands.Grant {
     }
 
     /// Returns nil if the caller may not list them.
-    private func storedGrants(of grantee: AccessGrant.Grantee, _ client: APIClient) async throws -> [AccessGrant]? {
+    private func listedGrants(_ client: APIClient) async throws -> [JSONValue]? {
         do {
             // A node of release 0.13.0 ignores the filter.
             return try await client.listAll("Grants", of: ListAccessGrants.name) { json in
                 json.member("Team", ifPresent: target.team.first)
                 json.member("Person", ifPresent: target.person.first)
-            }.compactMap(AccessGrant.init(row:)).filter { $0.grantee.isSame(as: grantee) }
+            }
         } catch let failure as ClientFailure where failure.code == "AccessDeniedException" { return nil }
     }
 
@@ -151,7 +157,8 @@ extension AccessCommands.Grant {
 
     /// Writes the terms, and what the node must find stored.
     private func write(_ new: AccessGrant, replacing old: AccessGrant?, seconds: Int64?, to json: inout JSONWriter) {
-        if let seconds { json.member("DurationSeconds", seconds) }
+        let secondsLeft = old == nil ? new.expiresAt.map { max(1, $0 - Int64(time(nil))) } : nil
+        if let duration = seconds ?? secondsLeft { json.member("DurationSeconds", duration) }
         json.member("RequireMfa", new.requiresSecondFactor)
         if let old {
             json.member("ReplacesGrantId", old.id)
@@ -206,12 +213,19 @@ extension AccessCommands.Grant {
     }
 }
 
+extension [JSONValue] {
+    fileprivate func grants(to grantee: AccessGrant.Grantee) -> [AccessGrant] {
+        compactMap(AccessGrant.init(row:)).filter { $0.grantee.isSame(as: grantee) }
+    }
+}
+
 extension AccessGrant {
-    /// Reads a row of ``ListAccessGrants``, without its issuer. Returns nil unless it is a grant to a team or person of
-    /// the present issuer.
+    fileprivate func hasScope(of other: AccessGrant) -> Bool { right == other.right && pattern == other.pattern }
+
+    /// Reads a row of ``ListAccessGrants``, without its issuer. Returns nil unless it is a grant to a team or person.
     fileprivate init?(row: JSONValue) {
         let listed = GrantRow(row)
-        guard let id = row["GrantId"]?.text, !listed.otherIssuer, let kind = Grantee.Kind(rawValue: listed.kind),
+        guard let id = row["GrantId"]?.text, let kind = Grantee.Kind(rawValue: listed.kind),
             let right = SecretGrant.Access(rawValue: listed.right),
             let pattern = try? SecretPattern(listed.pattern ?? "*")
         else { return nil }
