@@ -8,17 +8,25 @@ internal import Policies
 /// and handing a value to those of another is the purpose of a copy.
 struct AccessComparison<Analyzer: ValueAccessAnalyzer> {
     private let source: Analyzer
+    /// A Deny that applies to it too concerns a whole folder or tag.
     private let sourceSibling: Analyzer
+    /// Set for a ``Promotion``. A Deny that applies to it too concerns the source's whole environment.
+    private let sourceEnvironment: Analyzer?
     private let target: Analyzer
     private let principals: ComparedPrincipals
 
     /// - Parameter principals: Those of the target's account.
     init(from source: Analyzer, to target: Analyzer, among principals: ComparedPrincipals) throws {
         self.source = source
-        sourceSibling = try source.sibling()
+        sourceSibling = try source.item(named: source.grantName.siblingName, withSameTags: true)
+        sourceEnvironment = try Promotion(from: source.grantName, to: target.grantName).map {
+            try source.item(named: $0.sourceEnvironment.siblingName, withSameTags: false)
+        }
         self.target = target
         self.principals = principals
     }
+
+    var isPromotion: Bool { sourceEnvironment != nil }
 
     func endedProtections() throws -> [EndedProtection] { try outcome().ended }
 
@@ -48,16 +56,19 @@ struct AccessComparison<Analyzer: ValueAccessAnalyzer> {
     // MARK: Denies and keys
 
     /// A Deny that singles out the source always counts. One on a whole folder or tag counts only for those who would
-    /// read the source without it. For the others it repeats that they have no access, as when the role of production
-    /// has an Allow on `prod/*` and a Deny on `staging/*`.
+    /// read the source without it. For the others it repeats that they have no access, as when a role has an Allow on
+    /// `shop/*` and a Deny on `payroll/*`. A Deny that separates the environments does not count in a promotion.
     private func endedDenyOrKey(for reader: ComparedPrincipal) throws -> EndedProtection? {
         let principal = reader.analyzed
         let isAllowed = source.allowsReading(by: principal)
         let remaining = target.readDenials(of: principal)
-        let ended = source.readDenials(of: principal).filter { !remaining.contains(where: $0.hasSameEffect) }
+        let allEnded = source.readDenials(of: principal).filter { !remaining.contains(where: $0.hasSameEffect) }
+        let onEnvironment = allEnded.isEmpty ? [] : sourceEnvironment?.readDenials(of: principal) ?? []
+        let ended = allEnded.filter { !onEnvironment.contains($0) }
         let onFolder = isAllowed || ended.isEmpty ? [] : sourceSibling.readDenials(of: principal)
         if let denial = ended.first(where: { !onFolder.contains($0) }) { return reader.endedDeny(denial) }
         guard isAllowed else {
+            if ended.isEmpty, !allEnded.isEmpty { return nil }
             var undenied = principal
             undenied.ignoresDenies = true
             return source.allowsReading(by: undenied) ? reader.endedDeny(ended.first) : nil

@@ -130,8 +130,8 @@ struct CopyPlanner {
         return plan
     }
 
-    /// Takes the key, unless it would lock out a rightful reader of the target, as the key of staging would in
-    /// production.
+    /// Takes the key, unless it would lock out a rightful reader of the target. Production should not depend on the key
+    /// of staging, so a promotion takes it only if somebody would otherwise gain access.
     private func compare(
         _ source: SecretAccessAnalyzer, to target: SecretAccessAttributes, offering key: KeyID?,
         among principals: ComparedPrincipals
@@ -139,7 +139,7 @@ struct CopyPlanner {
         let plain = try AccessComparison(
             from: source, to: SecretAccessAnalyzer(target, key: nil, principals.account), among: principals)
         let (ended, rightfulReaders) = try plain.outcome()
-        guard let key else { return (ended, nil) }
+        guard let key, !plain.isPromotion || ended.contains(where: { $0.kind == .key }) else { return (ended, nil) }
         let keyed = try SecretAccessAnalyzer(target, key: .key(key), principals.account)
         guard try rightfulReaders.allSatisfy({ try keyed.decryptionReasons(of: $0) != nil }) else {
             return (ended, nil)

@@ -11,9 +11,10 @@ protocol ValueAccessAnalyzer: AccessAnalyzer {
     func readDenials(of principal: AnalyzedPrincipal) -> [AnalyzedRequest.Denial]
     /// - Returns: Nil if the key never decrypts the value for the principal.
     func decryptionReasons(of principal: AnalyzedPrincipal) throws -> AccessReasons?
-    /// Returns the analyzer of an item with the same tags and no policy, which has the ``Swift/String/siblingName``.
-    /// A Deny that applies to it too concerns a whole folder or tag.
-    func sibling() throws -> Self
+    /// Returns the analyzer of an item that has no policy and no key.
+    ///
+    /// - Parameter name: As grants write it.
+    func item(named name: String, withSameTags: Bool) throws -> Self
 }
 
 extension ValueAccessAnalyzer {

@@ -272,8 +272,9 @@ extension ParameterAccessAnalyzer: ValueAccessAnalyzer {
         try reads.first.flatMap { try decryptionReasons($0.details, onlyCurrent: true, of: principal) }
     }
 
-    func sibling() throws -> ParameterAccessAnalyzer {
-        let sibling = ParameterID(account: id.account, name: id.name.path.siblingName, in: services.scope)
-        return try ParameterAccessAnalyzer(planned: sibling ?? id, tags: plannedTags ?? [], key: nil, accountPrincipals)
+    func item(named name: String, withSameTags: Bool) throws -> ParameterAccessAnalyzer {
+        let other = ParameterID(account: id.account, name: String(name.dropFirst("ssm:".count)), in: services.scope)
+        return try ParameterAccessAnalyzer(
+            planned: other ?? id, tags: withSameTags ? plannedTags ?? [] : [], key: nil, accountPrincipals)
     }
 }

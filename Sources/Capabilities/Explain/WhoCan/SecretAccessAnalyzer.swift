@@ -217,9 +217,10 @@ extension SecretAccessAnalyzer: ValueAccessAnalyzer {
         try reasons(for: [.decrypt], on: readKeys[0], of: principal)
     }
 
-    func sibling() throws -> SecretAccessAnalyzer {
+    func item(named name: String, withSameTags: Bool) throws -> SecretAccessAnalyzer {
         var attributes = storedAttributes
-        attributes.arn.name = SecretName(grantName.siblingName) ?? attributes.arn.name
+        attributes.arn.name = SecretName(name) ?? attributes.arn.name
+        if !withSameTags { attributes.tags = [] }
         attributes.policy = nil
         return try SecretAccessAnalyzer(attributes, key: nil, accountPrincipals)
     }
