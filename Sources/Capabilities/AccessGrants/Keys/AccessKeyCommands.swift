@@ -100,14 +100,15 @@ struct AccessKeyCommands: AsyncParsableCommand {
             let check = try await RevocationCheck(client)
             try await client.iam(
                 "UpdateAccessKey", ["UserName": user, "AccessKeyId": id, "Status": "Inactive"], isIdempotent: true)
-            let regions = await check.confirmation(keyID: id)
+            let regions = await check.confirmation(accessKey: id)
             try CommandReport(
                 regions.adding(to: Revocation(user: user, accessKeyId: id)),
                 text: """
                     Revoked the key \(id) of the user \(user.asOneLine), and ended its sessions.
                     \(regions.text)If it has leaked, list its calls and those of its sessions:
                       conclave audit search --principal \(id) --limit 10000\(ConnectionFlags().suffix)
-                    Change the secrets that it has read, and undo its changes.
+                    Change the secrets that it has read.
+                    To undo its changes, give the callers under WHO to 'conclave operator undo --principal'.
                     If it has created keys, revoke those and search for them too.
 
                     """, failure: regions.failure

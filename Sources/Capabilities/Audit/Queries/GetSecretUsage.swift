@@ -83,7 +83,7 @@ struct GetSecretUsage: TrailAdminQuery {
         if cursor.sessionKeys != nil { page.gaps.includesKeySessions = true }
         let query = try readsQuery(of: secret, by: callers, sessionKeys: cursor.sessionKeys ?? [])
         if nextToken == nil {
-            page.gaps.notes = client.notices
+            page.gaps.notes += client.notices
             try await page.gaps.addInterruptions(
                 since: cursor.since, until: cursor.until ?? .max, of: client, for: viewer)
             var question = RegionGapQuery(

@@ -145,7 +145,7 @@ package struct SearchAuditRecords: TrailAdminQuery {
         query.isNewestFirst = order == .newest
 
         var client = client
-        if nextToken == nil { page.gaps.notes = client.notices }
+        if nextToken == nil { page.gaps.notes += client.notices }
         if let (answering, other) = viewer.failoverRegions {
             page.answeringRegion = answering
             page.failoverRegion = other

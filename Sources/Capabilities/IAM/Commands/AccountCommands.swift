@@ -94,7 +94,7 @@ struct AccountCommands: AsyncParsableCommand {
                 return try NewAccessKeyOutput { try node.send(CreateRootKeyRequest(account: id)) }.show(node.format)
             }
             try node.send(DisableRootKeyRequest(keyID: oldKey, account: id))
-            try node.printRevocation("The root key \(oldKey) is deactivated.", in: id, keyID: oldKey)
+            try node.printRevocation("The root key \(oldKey) is deactivated.", in: id, accessKey: oldKey)
         }
     }
 }

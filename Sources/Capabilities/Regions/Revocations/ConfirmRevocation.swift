@@ -34,14 +34,14 @@ enum ConfirmRevocation: Operation {
         let removedGrant: String?
         /// A grant that the caller has not found.
         let missingGrant: String?
-        let keyID: String?
+        let accessKey: String?
         let offboardedNames: [String]?
 
         init(reading members: inout Members) {
             listsOnly = members.flag("ListOnly")
             removedGrant = members.optional("RemovedGrant", StringShape(1...2_048))
             missingGrant = members.optional("MissingGrant", StringShape(1...2_048))
-            keyID = members.optional("AccessKeyId", StringShape(1...128))
+            accessKey = members.optional("AccessKeyId", StringShape(1...128))
             offboardedNames = members.optional(
                 "OffboardedNames", StringListShape(count: 0...100, element: StringShape(1...300)))
         }
@@ -57,7 +57,7 @@ enum ConfirmRevocation: Operation {
             if !input.listsOnly, try check.isDenied(ownAction) { try check.require(ownAction) }
             if input.offboardedNames != nil { try check.require(Action("conclave:DescribePerson")) }
             let query = RevocationQuery(
-                account: call.account.description, keyID: input.keyID, offboardedNames: input.offboardedNames)
+                account: call.account.description, accessKey: input.accessKey, offboardedNames: input.offboardedNames)
             guard input.listsOnly else {
                 let target = input.removedGrant ?? input.missingGrant
                 return query.answer(for: call, target: target, isFound: input.removedGrant != nil).map {

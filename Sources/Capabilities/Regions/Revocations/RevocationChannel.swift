@@ -70,17 +70,17 @@ struct RevocationChannel: DeliveryChannel {
     {
         let askedAccounts = question.accounts.compactMap { AccountID($0) }
         var answer = try await answer(question, about: askedAccounts, from: region, on: node)
-        if answer.problem == nil, let keyID = question.query.keyID,
-            try askedAccounts.contains(where: { try isActive(keyID, in: $0, on: node) })
+        if answer.problem == nil, let accessKey = question.query.accessKey,
+            try askedAccounts.contains(where: { try isActive(accessKey, in: $0, on: node) })
         {
             answer.problem = .keyIsActive
         }
         return answer
     }
 
-    private static func isActive(_ keyID: String, in account: AccountID, on node: NodeContext) throws -> Bool {
-        if let key = try node.store.accessKey(keyID), key.account == account { return key.isActive }
-        return try node.services().identities.account(account)?.identities.signingKey(keyID)?.isActive == true
+    private static func isActive(_ accessKey: String, in account: AccountID, on node: NodeContext) throws -> Bool {
+        if let key = try node.store.accessKey(accessKey), key.account == account { return key.isActive }
+        return try node.services().identities.account(account)?.identities.signingKey(accessKey)?.isActive == true
     }
 
     /// An account that this region does not share has other identities here, so the revocation is not about it.

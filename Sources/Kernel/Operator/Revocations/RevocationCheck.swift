@@ -37,16 +37,16 @@ package struct RevocationCheck: Sendable {
 
     /// Waits briefly until the regions have the account as it is now.
     ///
-    /// - Parameter keyID: See ``RevocationQuery/keyID``.
+    /// - Parameter accessKey: See ``RevocationQuery/accessKey``.
     /// - Parameter offboardedNames: See ``RevocationQuery/offboardedNames``. Needs `conclave:DescribePerson`.
-    package func confirmation(keyID: String? = nil, offboardedNames: [String]? = nil) async -> RegionConfirmation {
+    package func confirmation(accessKey: String? = nil, offboardedNames: [String]? = nil) async -> RegionConfirmation {
         await ask(isAboutSessions: offboardedNames != nil) { json in
-            json.member("AccessKeyId", ifPresent: keyID)
+            json.member("AccessKeyId", ifPresent: accessKey)
             if let offboardedNames { json.array("OffboardedNames", offboardedNames) { $0.string($1) } }
         }
     }
 
-    /// Like ``confirmation(keyID:offboardedNames:)``, for a command that fails if its grant does not exist.
+    /// Like ``confirmation(accessKey:offboardedNames:)``, for a command that fails if its grant does not exist.
     ///
     /// - Parameter grant: Names the grant, in the same way on each run.
     /// - Parameter isRemoved: Whether this run has removed it.
@@ -103,10 +103,10 @@ extension AdminClient {
 extension LocalNodeOptions {
     /// Like ``printSuccess(_:)``, for a revocation in an account: it first waits briefly for the regions that share it.
     ///
-    /// - Parameter keyID: See ``RevocationQuery/keyID``.
-    package func printRevocation(_ message: String, in account: String, keyID: String? = nil) throws {
+    /// - Parameter accessKey: See ``RevocationQuery/accessKey``.
+    package func printRevocation(_ message: String, in account: String, accessKey: String? = nil) throws {
         let regions = try adminClient.confirmation(
-            of: ConfirmRevocationRequest(account: account, keyID: keyID), in: nil)
+            of: ConfirmRevocationRequest(account: account, accessKey: accessKey), in: nil)
         try CommandReport(
             regions.adding(to: Done()), verbatim: ColouredText("\(message)\n\(regions.text)"), failure: regions.failure
         ).print(as: format)

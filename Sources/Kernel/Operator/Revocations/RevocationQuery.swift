@@ -22,15 +22,15 @@ package struct RevocationQuery: Codable, Sendable {
     package var endedPerson: Person?
     /// The verified names of somebody who must have no session and no open request left in the regions.
     package var offboardedNames: [String]?
-    /// An access key of ``account`` that must not be active in the regions. They may have it without following this
-    /// region: a root key can be deactivated outside the home, and a region that leaves the accounts keeps their keys.
-    package var keyID: String?
+    /// The ID of an access key of ``account`` that must not be active in the regions. They may have it without
+    /// following this region: a root key can be deactivated outside the home, and a region that leaves keeps the keys.
+    package var accessKey: String?
 
     package init(
-        account: String? = nil, keyID: String? = nil, endedPerson: Person? = nil, offboardedNames: [String]? = nil
+        account: String? = nil, accessKey: String? = nil, endedPerson: Person? = nil, offboardedNames: [String]? = nil
     ) {
         self.account = account
-        self.keyID = keyID
+        self.accessKey = accessKey
         self.endedPerson = endedPerson
         self.offboardedNames = offboardedNames
     }
@@ -49,7 +49,8 @@ package struct RevocationQuery: Codable, Sendable {
     package func answer(for call: Call, target: String?, isFound: Bool) -> Reply<RegionConfirmation> {
         let node = call.services.state.component(AdminQueryContext.self).node
         let query = Self(
-            account: call.account.description, keyID: keyID, endedPerson: endedPerson, offboardedNames: offboardedNames)
+            account: call.account.description, accessKey: accessKey, endedPerson: endedPerson,
+            offboardedNames: offboardedNames)
         let targetDetail = target.map { "unconfirmed=\($0)" }
         let answer = call.eventLoop.makeFutureWithTask {
             var confirmation: RegionConfirmation
@@ -78,7 +79,7 @@ package struct RevocationQuery: Codable, Sendable {
 /// The last step of a command that revokes access on a node. See ``RevocationQuery`` for its members.
 package struct ConfirmRevocationRequest: AdminRequest {
     var account: String?
-    var keyID: String?
+    var accessKey: String?
     var offboardedNames: [String]?
 
     package static let path = ["confirmRevocation"]
@@ -86,7 +87,8 @@ package struct ConfirmRevocationRequest: AdminRequest {
     package var auditFields: AuditFields? { nil }
 
     package func answer(on node: NodeContext) async throws -> RegionConfirmation {
-        try await RevocationQuery(account: account, keyID: keyID, offboardedNames: offboardedNames).answer(on: node)
+        try await RevocationQuery(account: account, accessKey: accessKey, offboardedNames: offboardedNames).answer(
+            on: node)
     }
 }
 
