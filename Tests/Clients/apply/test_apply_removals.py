@@ -99,8 +99,8 @@ def test_grant_of_no_file_counts_against_an_approval(node, write):
 
 
 @LONG
-def test_single_write_defeats_no_approval(node):
-    team = new_name("team")
+def test_single_write_defeats_no_approval(sign_in_node):
+    node, team = sign_in_node, new_name("team")
     put_grant(node, Team=team, Pattern="a/db", Approvers="security")
     query = {"name": "raw", "grants": [{"kind": "team", "name": "other", "right": "read", "pattern": "a/*"}]}
     (change,) = call(node, None, "PlanAccessGrants", query=json.dumps(query))["changes"]

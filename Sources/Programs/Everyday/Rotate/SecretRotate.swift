@@ -177,7 +177,7 @@ struct SecretRotate: AsyncParsableCommand {
         }
         if let window = schedule?.window, answer.code == "InvalidParameterException" {
             throw CommandFailure(
-                "\(answer.refusal.asOneLine)\nThe secret has a rotation window of \(window.asOneLine). "
+                "\(answer.refusal.asOneLine) The secret has a rotation window of \(window.asOneLine). "
                     + "If that does not fit the schedule, add --reset window.")
         }
         // Like AWS, RotateSecret reports a missing function as one that it may not invoke.
