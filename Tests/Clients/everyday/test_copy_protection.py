@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from copy import copy as copy_of
 
 import pytest
 from botocore.exceptions import ClientError
@@ -14,6 +15,8 @@ from support.importer import stored_values
 from support.keys import allow_statement, make_key, user
 from support.marks import LONG, sample
 from support.node import ACCOUNT, new_name
+from support.regions import share_accounts
+from support.running import running_regions
 from support.secret_cli import current_value, deny, granted_user, make_folder, profile_files
 
 pytestmark = pytest.mark.about("everyday")
@@ -33,6 +36,9 @@ FORMS = {
 }
 # Whether a new secret can get the protection.
 PROTECTIONS = {"Deny on *": True, "Deny on the ARN": True, "key": True, "Deny in the user's policy": False}
+
+# Of somebody who may read both folders, of the identity of FROM, and of that of TO.
+RIGHTS = [("read", ""), ("read", "a/"), ("write", "b/")]
 
 
 def denial(who, resource="*"):
@@ -105,7 +111,7 @@ def test_a_copy_gets_no_allow_and_gets_its_policy_before_its_value(node, cli, sm
     guest, bob, copier = user(node), granted_user(node, read=top), user(node, "secretsmanager:*")
     statements = policy(allow_statement(guest.arn, READ), denial(bob.arn))
     sm.put_resource_policy(SecretId=top + "x", ResourcePolicy=statements)
-    assert b"with its Deny statements" in cli.as_identity(copier)("copy", top + "x", top + "y")
+    assert b"with the source's Deny statements" in cli.as_identity(copier)("copy", top + "x", top + "y")
     assert (reads(guest, top + "x"), reads(guest, top + "y"), reads(bob, top + "y")) == (value, "", "")
     wait_for_records(node, "PutSecretValue", "--principal", copier.arn)
     trail = records(node, "--principal", copier.arn)
@@ -189,10 +195,17 @@ def test_a_copy_to_another_cluster_drops_no_policy_or_key_unasked(node, own_node
     for name in ("allows", "denies"):
         there.create_secret(Name="b/" + name)
         there.put_resource_policy(SecretId="b/" + name, ResourcePolicy=policy(allow_statement(ACCOUNT, READ)))
-    assert [name for name, entry in copy("b/").items() if entry["result"] == "refused"] == ["denies"]
     protect(own_node, there, "b/denies", user(own_node), "Deny on *")
-    assert copy("b/")["denies"]["result"] == "completed"
+    results = copy("b/")
+    assert [name for name, entry in results.items() if entry["result"] == "refused"] == ["denies"]
+    assert results["key"]["skipped"][0].startswith("its KMS key")
     assert not any("AccessDenied" in record.get("errorCode", "") for record in records(node, "--principal", reader.arn))
+
+    cli = cli.with_variables(AWS_ACCESS_KEY_ID=node.access_key_id, AWS_SECRET_ACCESS_KEY=node.secret_access_key)
+    assert "Deny that the target lacks" in copy("b/")["denies"]["reason"]
+    own_node.client(service="iam").create_user(UserName=bob.arn.rpartition("/")[2])
+    protect(own_node, there, "b/denies", bob, "Deny on *")
+    assert copy("b/")["denies"]["result"] == "completed"
 
 
 @LONG
@@ -203,6 +216,43 @@ def test_two_profiles_of_one_account_are_compared(node, cli, sm, value, tmp_path
     for option in ("--from-profile", "--to-profile"):
         [entry] = entries(cli.attempt("copy", top + "x", top + "y", option, "same", "--format=json"))
         assert entry["result"] == "refused" and DROP in entry["reason"]
+
+
+@LONG
+@pytest.mark.parametrize("protection", PROTECTIONS)
+@pytest.mark.parametrize("describes_source", [False, True])
+def test_two_identities_of_one_account_copy_only_what_is_unprotected(
+    node, cli, sm, value, tmp_path, protection, describes_source
+):
+    top = make_folder(sm, {"a/x": value, "a/plain": "1", "b/x": "old"})
+    bob, reader, writer = (granted_user(node, **{right: top + at}) for right, at in RIGHTS)
+    protect(node, sm, top + "a/x", bob, protection)
+    protect(node, sm, top + "b/x", user(node), protection)
+    if describes_source:
+        statement = {"Effect": "Allow", "Action": "secretsmanager:DescribeSecret", "Resource": "*"}
+        node.client(service="iam").put_user_policy(
+            UserName=writer.arn.rpartition("/")[2], PolicyName="describe", PolicyDocument=policy(statement)
+        )
+    profile = copy_of(node)
+    profile.access_key_id, profile.secret_access_key = map(reader.credentials.get, ("AccessKeyId", "SecretAccessKey"))
+    cli = cli.as_identity(writer).with_variables(**profile_files(tmp_path, reader=profile))
+    words = ("copy", top + "a/", top + "b/", "--from-profile", "reader", "--overwrite", "--format=json")
+    plain, protected = entries(cli.attempt(*words))
+    assert (plain["result"], protected["result"], reads(bob, top + "b/x")) == ("created", "refused", "old")
+    assert "one identity" in protected["reason"] and b"not checked" in cli(*words, DROP)
+
+
+@LONG
+def test_a_deny_on_a_name_stops_a_copy_to_a_region_that_shares_the_account(cli, tmp_path):
+    with running_regions(tmp_path) as regions:
+        share_accounts(regions)
+        home = regions.home
+        top = make_folder(home.client(), {"x": "1"})
+        protect(home, home.client(), top + "x", granted_user(home, read=top), "Deny in the user's policy")
+        cli = cli.with_variables(**profile_files(tmp_path, home=home, away=regions.away))
+        options = ("--from-profile", "home", "--to-profile", "away", "--format=json")
+        results = [entries(cli.attempt("copy", top + "x", top + name, *options))[0]["result"] for name in "yx"]
+        assert results == ["refused", "created"]
 
 
 @LONG

@@ -271,7 +271,8 @@ def test_copy_leaves_rotating_and_deleted_secrets_alone_and_names_what_it_skips(
     assert results((status, entries)) == (2, {"rotating": "refused", "deleted": "refused", "guarded": "created"})
     assert entries["guarded"]["skipped"] == ["its resource policy", "its tags"]
     assert sm.describe_secret(SecretId=target + "guarded")["KmsKeyId"] == key
-    assert b": with its KMS key; without its" in cli("copy", source + "guarded", target + "again", "--dry-run")
+    line = b" ".join(cli("copy", source + "guarded", target + "again", "--dry-run").split()).decode()
+    assert f": with the source's KMS key {key}; without its" in line
     assert "is rotating" in copy(cli, source, target, "--overwrite", "--merge", "--force")[1]["rotating"]["reason"]
     assert current_value(sm, target + "rotating") == '{"a": "old"}'
 

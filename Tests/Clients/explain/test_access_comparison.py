@@ -9,7 +9,7 @@ import pytest
 from support.admin import admin_output
 from support.failover_calls import populate, send
 from support.functions import policy
-from support.grants import ROLE, GrantedUser, Person, call, new_folder, put_grant
+from support.grants import ROLE, GrantedUser, Person, call, put_grant
 from support.keys import allow_statement, make_key, new_account_root, outcome, user
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
@@ -32,10 +32,13 @@ def node(sign_in_node):
 class Promotion:
     """The secret `db` in a folder for staging, and a folder for production."""
 
-    def __init__(self, node) -> None:
+    def __init__(self, node, folders: tuple[str, str] = ("one", "other")) -> None:
+        """The node recognizes a promotion only by the usual names of `folders`."""
         self.node, self.sm = node, node.client()
-        self.staging, self.prod = new_folder(node, "db"), new_folder(node)
+        root = new_name("folder")
+        self.staging, self.prod = (f"{root}/{folder}" for folder in folders)
         self.source, self.target = f"{self.staging}/db", f"{self.prod}/db"
+        self.sm.create_secret(Name=self.source, SecretString="1")
 
     def compare(self, credentials: dict | None = None, **members) -> dict:
         copy = {"SourceId": self.source, "TargetId": self.target, **members}
@@ -45,7 +48,8 @@ class Promotion:
         return {protection["Kind"] for protection in self.compare(credentials)["EndedProtections"]}
 
     def name(self, pattern: str) -> str:
-        return pattern.replace("staging", self.staging).replace("prod", self.prod)
+        folder, _, rest = pattern.partition("/")
+        return {"staging": self.staging, "prod": self.prod}.get(folder, folder) + "/" + rest
 
     def user(self, allowed: str, denied: str = "", **terms):
         """Patterns are separated by spaces."""
@@ -100,6 +104,23 @@ def test_which_denies_of_a_user_count(node):
         promotion = Promotion(node)
         promotion.user(allowed, denied, **terms)
         assert promotion.ended() == ({"deny"} if ends else set()), (allowed, denied, terms)
+
+
+def test_a_promotion_passes_only_a_deny_on_the_whole_environment(node):
+    outside = {"Condition": {"NotIpAddress": {"aws:SourceIp": "10.0.0.0/8"}}}
+    tagged = {"Condition": {"StringEquals": {"aws:ResourceTag/class": "secret"}}}
+    for folders, denied, terms, ends in [
+        (("staging", "prod"), "staging/*", {}, False),
+        (("staging", "prod"), "staging/*", outside, False),
+        (("staging", "prod"), "staging/*", tagged, True),
+        (("staging", "prod"), "staging/* staging/db-*", {}, True),
+        (("staging/payroll", "prod/payroll"), "staging/*", {}, True),
+        (("prod", "staging"), "staging/*", {}, True),
+    ]:
+        promotion = Promotion(node, folders)
+        promotion.sm.tag_resource(SecretId=promotion.source, Tags=[{"Key": "class", "Value": "secret"}])
+        promotion.user("staging/* prod/*", denied, **terms)
+        assert promotion.ended() == ({"deny"} if ends else set()), (folders, denied, terms)
 
 
 def test_which_approvals_count(node):
@@ -165,13 +186,23 @@ def test_a_deny_that_would_stop_the_copy_itself_is_not_carried(promotion):
     assert (answer["EndedProtections"], answer["NotCarried"]) == ([], ["its resource policy"])
 
 
-def test_the_key_is_carried_unless_it_would_only_lock_out_the_readers_of_the_target(node, promotion):
+@pytest.mark.parametrize("folders", [("one", "other"), ("staging", "prod")])
+def test_the_key_is_carried_unless_it_would_lock_out_a_reader_of_the_target(node, folders):
+    def with_key() -> Promotion:
+        promotion = Promotion(node, folders)
+        promotion.sm.update_secret(SecretId=promotion.source, KmsKeyId=key, SecretString="new")
+        return promotion
+
     key = make_key(node)
-    promotion.sm.update_secret(SecretId=promotion.source, KmsKeyId=key, SecretString="new")
-    assert promotion.compare()["KmsKeyId"] == key
+    promotion = with_key()
+    assert promotion.compare().get("KmsKeyId") == (None if "prod" in folders else key)
     promotion.user("prod/*")
     answer = promotion.compare()
     assert ("KmsKeyId" in answer, answer["EndedProtections"], answer["NotCarried"]) == (False, [], ["its KMS key"])
+    promotion.user("staging/* prod/*")
+    assert ("KmsKeyId" in promotion.compare(), promotion.ended()) == (False, {"key"})
+
+    promotion = with_key()
     promotion.user("staging/* prod/*")
     assert (promotion.compare()["KmsKeyId"], promotion.ended()) == (key, set())
     promotion.sm.create_secret(Name=promotion.target, SecretString="old")
@@ -188,6 +219,9 @@ def test_a_caller_learns_nothing_about_a_copy_that_they_could_not_make(node, pro
     reader = promotion.user("staging/*").credentials
     answers = [promotion.compare(reader, TargetId=name) for name in (promotion.source, absent)]
     assert list(answers[0]) == ["Problem"] and answers[0] == answers[1]
+    unprotected = {"SourcePolicy": "none", "EndedProtections": []}
+    for name in (promotion.source, absent):
+        assert promotion.compare(reader, TargetId=name, AssumeOpenTarget=True) == unprotected
     assert promotion.compare(reader, TargetId=None) == {"SourcePolicy": "none"}
 
 

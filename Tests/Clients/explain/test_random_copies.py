@@ -35,8 +35,13 @@ class Reader:
     folders: set[str]
     requestable: set[str] = field(default_factory=set)
     singled_out: set[str] = field(default_factory=set)
+    denied_folder: str = ""
 
-    def is_kept_from(self, item: str) -> bool:
+    def is_kept_from(self, item: str, target: str) -> bool:
+        """A promotion hands a value to those who have a Deny on all of staging."""
+        is_promotion = folder_of(item).endswith("/staging") and folder_of(target).endswith("/prod")
+        if is_promotion and folder_of(item) == self.denied_folder and item not in self.singled_out:
+            return False
         return (folder_of(item) in self.folders or item in self.singled_out) and not self.can_read(item)
 
 
@@ -66,7 +71,7 @@ class Account:
     def __init__(self, node, provider, draw: random.Random) -> None:
         self.node, self.draw = node, draw
         self.root = new_name("r")[:12]
-        self.folders = [f"{self.root}/{name}" for name in "abc"]
+        self.folders = [f"{self.root}/{name}" for name in ("staging", "prod", "other")]
         self.secrets = [f"{folder}/{name}" for folder in self.folders for name in "xy"]
         self.parameters = [f"/{folder}/p" for folder in self.folders]
         self.users = [user(node) for _ in range(3)]
@@ -88,14 +93,16 @@ class Account:
             statements.append({"Effect": "Allow", "Action": "kms:Decrypt", "Resource": "*"})
         singled_out = set(draw.sample(self.secrets + self.parameters, draw.randint(0, 2)))
         denied = sorted(singled_out)
-        if draw.random() < 0.4:
-            denied += [f"{start}{folder}/*" for folder in [draw.choice(self.folders)] for start in ("", "/")]
+        denied_folder = draw.choice(self.folders) if draw.random() < 0.4 else ""
+        denied += [f"{start}{denied_folder}/*" for start in ("", "/") if denied_folder]
         statements += [{"Effect": "Deny", "Action": READS, "Resource": resource(name)} for name in denied]
         self.node.client(service="iam").put_user_policy(
             UserName=identity.arn.rpartition("/")[2], PolicyName="drawn", PolicyDocument=policy(*statements)
         )
         ssm = client_with_credentials(self.node, identity.credentials, "ssm")
-        return Reader(identity.arn, reads_with(identity.sm, ssm), folders, singled_out=singled_out)
+        return Reader(
+            identity.arn, reads_with(identity.sm, ssm), folders, singled_out=singled_out, denied_folder=denied_folder
+        )
 
     def add_people(self, provider) -> list[Reader]:
         """One member of each of two teams, and last one of both."""
@@ -157,7 +164,7 @@ def test_nobody_gains_a_value_that_was_kept_from_them(sign_in_node, provider, tm
         target = f"{'/' * is_parameter}{draw.choice(account.folders)}/new{number}"
         if way == "overwrite":
             account.create_secret(target)
-        kept = [reader for reader in account.readers if reader.is_kept_from(source)]
+        kept = [reader for reader in account.readers if reader.is_kept_from(source, target)]
         done = run(way, source, target)
         case = f"{way}: {source} to {target}: {done.stdout}{done.stderr}"
         results[done.returncode == 0] += 1

@@ -65,7 +65,11 @@ def test_a_secret_needs_protection_of_its_own_or_the_flag(migration: Migration) 
     bare = {"bare/key", "bare/allows", "bare/denies"}
     assert migration.refused() == bare | {"prepared/denies"}
     assert stored_values(migration.target, "bare/") == {}
-    target.put_resource_policy(SecretId="prepared/denies", ResourcePolicy=policy(DENY))
+    for other in ({"Action": "secretsmanager:DeleteSecret"}, {"Resource": "arn:aws:secretsmanager:*:*:secret:other"}):
+        target.put_resource_policy(SecretId="prepared/denies", ResourcePolicy=policy(DENY | other))
+        assert "prepared/denies" in migration.refused()
+    same = {"Sid": "Same", **DENY, "Action": [DENY["Action"]]}
+    target.put_resource_policy(SecretId="prepared/denies", ResourcePolicy=policy(ALLOW, same))
     assert migration.refused() == bare
     assert {name: entry["skipped"] for name, entry in migration.entries(DROP).items() if "skipped" in entry} == {
         "bare/key": [f"its KMS key {key}"],
