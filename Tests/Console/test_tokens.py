@@ -372,3 +372,21 @@ def test_role_counts_as_a_rotation_only_with_its_path_name_and_trust(window, nod
     console = open_tab(window(), "prod/till/")
     for function, (_, _, title) in roles.items():
         expect(console.row(f"{function}@").locator("td").first).to_have_text(re.compile(f"^{title or function}"))
+
+
+@LONG
+def test_revoking_a_key_names_a_region_that_has_not_confirmed(window, tmp_path, request):
+    regions = Regions(tmp_path)
+    request.addfinalizer(regions.end)
+    share_accounts(regions)
+    regions.home.client().create_secret(Name="prod/shop/API_KEY", SecretString="prod")
+    console = window(regions.home).load("environments", "access", folders="prod/shop/").sign_in()
+    console.press("Create token for prod/shop/", "Create token")
+    token = Token.parse(take_token(console))
+    regions.region_command(regions.home, "pause", AWAY)
+    console.press(f"Revoke {token.key_id}", "Revoke")
+    console.assert_text("This is done here", f"may still work in {AWAY}", "its link is paused")
+    regions.region_command(regions.home, "resume", AWAY)
+    regions.wait_until_delivered(regions.home)
+    console.press("Revoke")
+    console.assert_text("The key is revoked.")

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import re
+import subprocess
+from datetime import UTC, datetime
 
 import pytest
 
@@ -17,6 +19,7 @@ from support.node import Node, new_name
 from support.operator import conclave
 from support.release import LEVEL, previous_executable, status
 from support.running import running_node
+from support.trail_gaps import prune_trail
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit", "iam")
@@ -122,6 +125,50 @@ def test_a_search_for_a_key_finds_its_sessions(node):
     attribute = {"AttributeKey": "AccessKeyId", "AttributeValue": theft.key_id}
     events = node.client(service="cloudtrail").lookup_events(LookupAttributes=[attribute])["Events"]
     assert {event["AccessKeyId"] for event in events} == {theft.key_id}
+
+
+@LONG
+def test_tail_follows_later_sessions_of_a_key_and_says_that_it_cannot_for_a_session(node, tmp_path):
+    key = user(node, "secretsmanager:GetRandomPassword").credentials
+    sts = client_with_credentials(node, key, "sts")
+
+    def follow(key_id, first, act=None):
+        output = tmp_path / key_id
+        command = [node.binary, "audit", "tail", "--principal", key_id, "--data-dir", node.data]
+        with output.open("w") as file, subprocess.Popen(command, stdout=file, stderr=file) as tail:
+            try:
+                wait_for(lambda: first in output.read_text(), 30, first)
+                if act:
+                    act()
+                    wait_for(lambda: "GetRandomPassword" in output.read_text(), 30, "the session's call")
+            finally:
+                tail.terminate()
+
+    follow(sts.get_session_token()["Credentials"]["AccessKeyId"], "are not followed")
+    follow(
+        key["AccessKeyId"],
+        "GetSessionToken",
+        lambda: client_with_credentials(node, sts.get_session_token()["Credentials"]).get_random_password(),
+    )
+
+
+@LONG
+def test_a_search_says_that_the_record_of_an_older_session_is_lost(tmp_path):
+    with running_node(tmp_path, binary=previous_executable(), options=AUDITED) as node:
+        key = user(node, "secretsmanager:GetRandomPassword").credentials
+        stolen = client_with_credentials(node, key, "sts").get_session_token()["Credentials"]
+        prune_trail(node)
+        node.stop()
+        node.start(same_port=True)
+        since = datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+        client_with_credentials(node, stolen).get_random_password()
+        node.stop()
+        node.binary = Node(tmp_path).binary
+        node.start(same_port=True)
+        wait_for(lambda: status(node.binary, node)["level"] == LEVEL, 60, "the new level")
+        for period, code in ((("--since", since), 2), ((), 0)):
+            done = conclave("audit", "search", "--principal", key["AccessKeyId"], *period, "--data-dir", node.data)
+            assert done.returncode == code and "the records that opened them" in done.stderr, done
 
 
 @LONG

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import os
 import re
+import socket
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -16,17 +18,20 @@ import pytest
 from support.admin import run_admin
 from support.app_tokens import Token, create_token
 from support.audit import AUDITED, records
+from support.audit_sink import running_sink
+from support.certificates import Authority
 from support.costs import model, request
 from support.functions import call, raw_call
 from support.identities import client_with_credentials
 from support.largest import LargestInput
 from support.marks import LONG, long_cases
 from support.metrics import metrics_text
-from support.node import Node, executable, new_name, new_token, with_options
+from support.node import REPOSITORY, Node, executable, new_name, new_token, with_options
 from support.operator import conclave
 from support.release import previous_executable
 from support.running import running_node
 from support.signing import SignedRequest
+from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit", "kernel")
 
@@ -50,7 +55,7 @@ OWN_MEMBERS = {
     "CheckStandby": "region",
     "CompareSecretAccess": "Copies!",
     "CompleteInvocation": "Id! Payload Log",
-    "ConfirmRevocation": "RemovedGrant MissingGrant OffboardedNames[]",
+    "ConfirmRevocation": "RemovedGrant MissingGrant AccessKeyId OffboardedNames[]",
     "CreateAccessRequest": "Pattern! Reason! Right Approvers",
     "DeleteAccessGrant": "Team! Right! Pattern! Person OffboardedPerson",
     "DescribeBackups DescribeCluster DescribeOwnAccess DescribeSignIn EndConsoleSession GetClusterStatus": "",
@@ -259,6 +264,27 @@ def test_token_in_headers_paths_and_query_strings(server: Node, token: str) -> N
     assert_node_has_no_token(server)
 
 
+@LONG
+def test_token_in_each_text_of_admin_requests(own_server: Node) -> None:
+    """Leaves out the requests that contact an address, since only a node's answer and records matter here."""
+    contacts = re.compile(r'\{"(pods|notify|issuer|seals)"|.*"(issuer|endpoints)":')
+    lines = (REPOSITORY / "Tests/Programs/ConclaveTests/admin-requests.tsv").read_text().splitlines()
+    requests = [line.split("\t")[0] for line in lines if line.startswith("{") and not contacts.match(line)]
+    directory = os.open(own_server.data, os.O_RDONLY)
+    leaks = []
+    for usual in requests:
+        for text in re.finditer(r'(?<=[:\[,])"[^"]*"(?!:)', usual):
+            sent = usual[: text.start()] + json.dumps(APP_TOKEN) + usual[text.end() :]
+            with socket.socket(socket.AF_UNIX) as admin:
+                admin.settimeout(30)
+                admin.connect(f"/proc/self/fd/{directory}/admin.sock")
+                admin.sendall(sent.encode() + b"\n")
+                leaks += [f"{usual}: {leak}" for leak in leaks_in(admin.makefile().readline())[:1]]
+    os.close(directory)
+    assert not leaks, "\n".join(leaks)
+    assert_node_has_no_token(own_server)
+
+
 def test_search_for_a_token_finds_the_calls_of_its_key(server: Node) -> None:
     text = create_token(server)
     token = Token.parse(text)
@@ -295,3 +321,29 @@ def test_records_of_the_last_release_are_cut_when_read_and_still_verify(tmp_path
         ):
             assert f"{KEY_ID}..." in shown and not leaks_in(shown)
         assert run_admin(node, "audit", "verify").returncode == 0
+
+
+@LONG
+def test_sinks_and_the_archive_get_no_token_of_either_release(tmp_path: Path, s3_store: Any, s3_proxy: Any) -> None:
+    authority = Authority(tmp_path)
+    archive = (f"s3://{s3_store.new_bucket()}/trail", *s3_proxy.flags)
+    with running_node(tmp_path, binary=previous_executable(), options=AUDITED) as node, running_sink(authority) as sink:
+        raw_call(node, "SearchAuditRecords", principal=APP_TOKEN)
+        node.stop()
+        node.binary = executable()
+        (tmp_path / "header").write_text("Bearer word\n")
+        sink.accepting.set()
+        node.start(
+            options=[
+                *("--audit-sink", f"https://{sink.address}/in", "--audit-syslog", sink.address),
+                *("--audit-sink-authorization-file", str(tmp_path / "header"), "--audit-ca-file", str(authority.file)),
+                *("--audit-archive-url", *archive),
+            ]
+        )
+        raw_call(node, "SearchAuditRecords", principal=APP_TOKEN)
+        wait_for(lambda: min(str(lines).count(f"{KEY_ID}...") for lines in (sink.posted, sink.logged)) >= 2, 60, "both")
+        node.stop()
+        assert not leaks_in(f"{sink.posted} {sink.logged}")
+        assert conclave("audit", "export", *archive).stdout.count(f"{KEY_ID}...") >= 2
+        verified = conclave("audit", "verify", *archive)
+        assert verified.returncode == 0, verified

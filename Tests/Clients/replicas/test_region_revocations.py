@@ -52,10 +52,15 @@ def set_status(node: Node, key: dict, status: str) -> None:
     )
 
 
-def revoke(node: Node, deleted: dict, deactivated: dict, root: dict) -> None:
+def disable_root_key(node: Node, key_id: str, *, is_confirmed: bool) -> None:
+    done = conclave("operator", "account", "root-key", ACCOUNT, "--disable", key_id, "--data-dir", node.data)
+    assert "is deactivated" in done.stdout and done.returncode == (0 if is_confirmed else 1), done
+
+
+def revoke(node: Node, deleted: dict, deactivated: dict, root: dict, *, is_confirmed: bool = True) -> None:
     node.client(service="iam").delete_access_key(UserName=deleted["UserName"], AccessKeyId=deleted["AccessKeyId"])
     set_status(node, deactivated, "Inactive")
-    operator(node, "account", "root-key", ACCOUNT, "--disable", root["AccessKeyId"])
+    disable_root_key(node, root["AccessKeyId"], is_confirmed=is_confirmed)
 
 
 def works(node: Node, key: dict) -> bool:
@@ -86,7 +91,7 @@ def test_keys_that_a_former_home_revoked_stay_revoked_everywhere(three_regions: 
     keys = [new_user_key(home), new_user_key(home), new_root_key(home)]
     wait_for_keys(regions, keys, working=True)
     regions.cut()
-    revoke(home, *keys)
+    revoke(home, *keys, is_confirmed=False)
     undelivered = [new_user_key(home), new_root_key(home)]
     promote_and_heal(regions)
     wait_for_keys(regions, keys, working=False)
@@ -113,7 +118,7 @@ def test_keys_revoked_after_a_snapshot_stay_revoked(standby: Regions, tmp_path: 
         home.client(service="iam").put_user_policy(UserName=user, PolicyName="long", PolicyDocument=policy)
     newer = [new_user_key(home), new_root_key(home)]
     wait_for_keys(standby, newer, working=True)
-    operator(standby.away, "account", "root-key", ACCOUNT, "--disable", keys[3]["AccessKeyId"])
+    disable_root_key(standby.away, keys[3]["AccessKeyId"], is_confirmed=False)
     own_key = new_root_key(standby.away)
     standby.restore(home, tmp_path / "snapshot")
 
@@ -184,7 +189,7 @@ def test_rejoin_names_policies_and_deletions_before_it_reverts_them(standby: Reg
 
 def test_rejoin_says_that_no_root_key_remains(standby: Regions) -> None:
     standby.cut()
-    operator(standby.home, "account", "root-key", ACCOUNT, "--disable", ACCESS_KEY_ID)
+    disable_root_key(standby.home, ACCESS_KEY_ID, is_confirmed=False)
     promote_and_heal(standby)
     plan = conclave("region", "rejoin", AWAY, "--data-dir", standby.home.data).stdout
     assert "keep no root key" in plan and "0 secrets" not in plan and "NEVER ARRIVED" not in plan

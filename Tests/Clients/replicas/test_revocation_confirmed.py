@@ -12,9 +12,9 @@ from support.admin import admin_json
 from support.failover_calls import promote
 from support.grants import Person, call, put_grant
 from support.identities import client_with_credentials
-from support.keys import outcome, user
+from support.keys import new_account_root, outcome, user
 from support.marks import LONG
-from support.node import new_name
+from support.node import ACCOUNT, new_name
 from support.operator import conclave
 from support.outdated_data import wait_for_health
 from support.regions import AWAY, HOME, share_accounts
@@ -83,6 +83,23 @@ def key(regions, _=None):
     )
 
 
+def is_accepted(node, credentials):
+    return outcome(client_with_credentials(node, credentials, "sts").get_caller_identity) == "ok"
+
+
+def root_key(regions, _=None):
+    (created,) = admin_json(regions.home, "operator", "account", "root-key", ACCOUNT)
+    credentials = {"AccessKeyId": created["access_key_id"], "SecretAccessKey": created["secret_access_key"]}
+    arguments = ("operator", "account", "root-key", ACCOUNT, "--disable", created["access_key_id"])
+    return Revocation(arguments, ("sts:*",), lambda: is_accepted(regions.away, credentials))
+
+
+def account(regions, _=None):
+    root = new_account_root(regions.home)
+    arguments = ("operator", "account", "disable", root.arn.split(":")[4])
+    return Revocation(arguments, ("sts:*",), lambda: is_accepted(regions.away, root.credentials))
+
+
 def user_grant(regions, _=None):
     credentials = user(regions.home).credentials
     grant = ("--user", credentials["UserName"], "--read", SECRET)
@@ -142,7 +159,7 @@ def repeat_until_confirmed(command):
 
 
 CASES = [(make, "api") for make in (key, user_grant, team_grant, sessions, offboarding)] + [
-    (make, "node") for make in (sessions, offboarding)
+    (make, "node") for make in (sessions, offboarding, root_key, account)
 ]
 
 
@@ -185,6 +202,55 @@ def test_a_revocation_holds_in_the_other_region_when_its_command_ends(pair, prov
     done = run(pair.home, *revocation.arguments)
     assert not revocation.works()
     assert done.returncode == 0 and f"Confirmed by {AWAY}." in done.stdout, done
+
+
+@LONG
+def test_a_root_key_that_a_standby_deactivates_still_works_at_home(pair):
+    revocation = root_key(pair)
+    wait_for(revocation.works, SECONDS, "the key")
+
+    def disable(node):
+        return conclave(*revocation.arguments, "--format", "json", "--data-dir", node.data)
+
+    done = disable(pair.away)
+    assert unconfirmed(done) == [HOME] and "still active there" in done.stderr
+    assert disable(pair.home).returncode == 0
+    assert json.loads(disable(pair.away).stdout) == {
+        "done": True,
+        "confirmed_regions": [HOME],
+        "unconfirmed_regions": [],
+    }
+
+
+@LONG
+def test_a_region_that_has_left_the_accounts_confirms_nothing(tmp_path):
+    with running_regions(tmp_path) as regions:
+        prepare(regions)
+        revocation, grant = key(regions), user_grant(regions)
+        regions.wait_until_delivered(regions.home)
+        regions.region_command(regions.away, "accounts", "leave")
+        wait_for(lambda: "still active there" in run(regions.home, *revocation.arguments).stderr, SECONDS, "the answer")
+        assert revocation.works()
+        assert run(regions.away, *revocation.arguments).returncode == 0
+        for each in (revocation, grant):
+            done = run(regions.home, *each.arguments)
+            assert done.returncode == 0 and "Confirmed" not in done.stdout, done
+
+
+@LONG
+def test_without_a_trail_a_repeat_says_where_the_revocation_holds(tmp_path):
+    with running_regions(tmp_path, options=("--audit", "false")) as regions:
+        share_accounts(regions)
+        regions.create_replicated(SECRET, "value")
+        grant = user_grant(regions)
+        regions.wait_until_delivered(regions.home)
+        restore = pause(regions)
+        for _ in range(2):
+            done = run(regions.home, *grant.arguments)
+            assert done.returncode == 1 and f"Region {AWAY} has not confirmed" in done.stderr, done
+        restore()
+        wait_for(lambda: f"holds in {AWAY} too" in run(regions.home, *grant.arguments).stderr, SECONDS, "the answer")
+        assert not grant.works()
 
 
 @LONG
@@ -298,6 +364,27 @@ def test_a_standby_of_the_last_release_confirms_by_its_queue(tmp_path):
 
 
 @LONG
+def test_a_search_finds_the_older_sessions_of_another_region_whatever_its_filter(tmp_path):
+    with running_regions(tmp_path, away_binary=previous_executable()) as regions:
+        prepare(regions)
+        credentials = user(regions.home, "secretsmanager:*").credentials
+        regions.wait_until_delivered(regions.home)
+        session = client_with_credentials(regions.away, credentials, "sts").get_session_token()["Credentials"]
+        assert reads(regions.away, session)
+
+        def search(expected):
+            filters = ("--principal", credentials["AccessKeyId"], "--action", "GetSecretValue", "--since", "1h")
+            done = run(regions.home, "audit", "search", *filters)
+            return done.returncode == 2 and expected in done.stderr
+
+        wait_for(lambda: search("it runs an older release"), SECONDS, "the gap")
+        regions.away.stop()
+        regions.away.binary = regions.home.binary
+        regions.start(regions.away)
+        wait_for(lambda: search("it has served such calls"), SECONDS, "the session")
+
+
+@LONG
 def test_a_node_of_the_last_release_confirms_nothing(tmp_path):
     old = previous_executable()
     with running_regions(tmp_path, home_binary=old, away_binary=old) as regions:
@@ -311,6 +398,9 @@ def test_a_node_of_the_last_release_confirms_nothing(tmp_path):
         alone.init("--peer-listen", alone.options[-1])
         regions.start(alone)
         assert run(alone, "access", "key", "revoke", user(alone).credentials["AccessKeyId"]).returncode == 0
+        narrow = user(alone, "iam:GetAccessKeyLastUsed", "iam:UpdateAccessKey").credentials
+        done = run(alone, "access", "key", "revoke", user(alone).credentials["AccessKeyId"], by=narrow)
+        assert done.returncode == 1 and "If there is no other region, nothing is left to do" in done.stderr, done
 
 
 def test_a_key_revokes_itself_in_a_single_region(node):
