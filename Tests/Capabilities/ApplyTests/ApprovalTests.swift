@@ -51,11 +51,10 @@ struct ApprovalTests {
         #expect(plan.steps.map(\.summary.item) == ["team ops: read a/db", "team ops: admin", "person a: admin"])
     }
 
-    @Test(arguments: [(wide, guarded), (guarded, wide), ("{role: conclave-people, read: a/*}", guarded)])
+    @Test(arguments: [(wide, guarded), (guarded, wide)])
     mutating func `a write is refused if a conflicting grant has come since the plan`(planned: String, other: String)
         throws
     {
-        try cluster.apply("grants: [{team: dev, read: b}]", name: "first")
         let step = try #require(try cluster.plan("grants: [\(planned)]").steps.first)
         try cluster.apply("grants: [\(other)]", name: "other")
         let error = #expect(throws: (any Error).self) { try cluster.perform(step) }

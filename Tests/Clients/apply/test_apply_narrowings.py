@@ -300,4 +300,6 @@ def test_revocations_of_0_12_0_hold_back_wider_lines(write, tmp_path):
         wider = [grant | {"read": "rev*"} for grant in declared["grants"]]
         for _ in range(2):
             assert merge(node, write(name=declared["name"], grants=wider)).count("overlaps") == 2
-        assert merge(node, write(name=declared["name"], grants=[]), 0).count("forget") == 2
+        # The sample's other region is not running.
+        output = merge(node, write(name=declared["name"], grants=[]))
+        assert output.count("forget") == 2 and "Applied. " in output and "has not confirmed" in output

@@ -13,6 +13,7 @@ from support.grants import DENIED, GrantedUser, Person, call, new_folder, put_gr
 from support.keys import outcome
 from support.marks import LONG, long_cases
 from support.node import new_name
+from support.operator import conclave
 from support.release import previous_executable
 from support.running import running_node
 from support.sign_in import ScriptedProvider, enable
@@ -107,6 +108,17 @@ def test_single_write_defeats_no_approval(sign_in_node):
     change["new"]["item"]["name"] = team
     assert "an approval could be bypassed" in str(call(node, None, "ApplyAccessGrant", **change))
     assert grants_of(node, team) == [("a/db", True)]
+
+
+@LONG
+def test_one_run_exchanges_an_approval_and_the_grant_of_a_role(sign_in_node, write):
+    node, team, role = sign_in_node, new_name("team"), new_name("role")
+    assert conclave("sign-in", "grant", "--group", team, "--role", role, **node.client_environment()).returncode == 0
+    wide, guarded = {"role": role, "read": "a/*"}, {"team": team, "read": "a/db", "approvers": "security"}
+    apply(node, write(grants=[wide]), "--yes")
+    assert re.match(r"remove .*\nadd ", apply(node, write(grants=[guarded]), "--yes"))
+    assert "read on a/db" in apply(node, write(grants=[guarded, wide]), "--yes", "--prune", status=2)
+    assert re.match(r"remove .*\n.* approved access end\nadd ", apply(node, write(grants=[wide]), "--yes"))
 
 
 @LONG

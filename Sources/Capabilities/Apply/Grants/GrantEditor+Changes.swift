@@ -25,9 +25,8 @@ extension GrantEditor {
             return try ApprovalCheck.bypasses(from: grants(in: old), to: grants(in: identities), at: now)
                 .first(where: \.isRefused)
         }
-        guard grant.kind == .role,
-            grant.name.lowercased() == AccessGrant.roleName
-                || identities.roleAndTrustPolicy(ofRole: grant.name)?.role.signInGrants.isEmpty == false
+        // No file grants to the role that all people share.
+        guard grant.kind == .role, identities.roleAndTrustPolicy(ofRole: grant.name)?.role.signInGrants.isEmpty == false
         else { return nil }
         return try ApprovalCheck.bypasses(from: old, to: identities, issuer: signIn?.issuerName, at: now)
             .first(where: \.isRefused)
