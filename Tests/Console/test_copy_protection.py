@@ -20,7 +20,8 @@ def assert_denied(somebody, name):
 
 def test_new_secrets_get_the_deny_and_the_key_also_through_a_staged_copy(window, node, sm):
     dev, staging, prod = folders = create(sm, {"x": ["1"]})
-    bob, key = granted_user(node, read=dev.removesuffix("dev/")), make_key(node)
+    bob, carol = (granted_user(node, read=dev.removesuffix("dev/")) for _ in range(2))
+    key = make_key(node, {"Effect": "Deny", "Principal": {"AWS": carol.arn}, "Action": "kms:Decrypt", "Resource": "*"})
     statement = {"Effect": "Deny", "Principal": {"AWS": bob.arn}, "Action": "secretsmanager:*", "Resource": "*"}
     sm.put_resource_policy(SecretId=dev + "x", ResourcePolicy=policy(statement))
     sm.update_secret(SecretId=dev + "x", KmsKeyId=key)
@@ -34,6 +35,7 @@ def test_new_secrets_get_the_deny_and_the_key_also_through_a_staged_copy(window,
     for name in (staging + "x", prod + "x"):
         assert (value_of(sm, name), sm.describe_secret(SecretId=name)["KmsKeyId"]) == ("1", key)
         assert_denied(bob, name)
+        assert_denied(carol, name)
 
 
 def test_a_copy_that_would_end_a_deny_waits_for_consent(window, node, sm):
@@ -58,3 +60,21 @@ def test_a_copy_that_would_end_a_deny_waits_for_consent(window, node, sm):
     assert [value_of(sm, staging + name) for name in ("new", "old")] == ["1", "2"]
     with pytest.raises(ClientError, match="ResourceNotFound"):
         value_of(sm, staging + "late")
+
+
+def test_a_new_secret_with_two_differently_protected_sources_waits_for_consent(window, node, sm):
+    dev, staging, prod = folders = create(sm, {"db": ['{"a": "1"}', '{"b": "2"}']})
+    for folder in (dev, staging):
+        somebody = granted_user(node, read=dev.removesuffix("dev/"))
+        statement = {"Effect": "Deny", "Principal": {"AWS": somebody.arn}, "Action": "*", "Resource": "*"}
+        sm.put_resource_policy(SecretId=folder + "db", ResourcePolicy=policy(statement))
+    console = show(window(), folders)
+    console.press("Compare db")
+    copy_to(console, "db#a", "dev", "prod")
+    copy_to(console, "db#b", "staging", "prod")
+    console.press("Review and save")
+    console.assert_text("the sources have different policies")
+    console.press("Save 1 secret")
+    console.assert_text("1 not saved.")
+    with pytest.raises(ClientError, match="ResourceNotFound"):
+        value_of(sm, prod + "db")
