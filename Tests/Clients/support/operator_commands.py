@@ -94,7 +94,7 @@ ALWAYS = {
 }
 # Optional arguments that no run has: consent, output, and those that only tune a command or choose its input.
 LEFT_OUT = {
-    *"--yes --accept-data-loss --dry-run --plan --help --version --format --data-dir".split(),
+    *"--yes --accept-data-loss --drop-protection --dry-run --plan --help --version --format --data-dir".split(),
     *"""<address> <arguments> --access-key-id --action --allow-host --as --at --ca-bundle --ca-path --context --count
     --days --every --groups-claim --helper --keep --keys-url --kms-key --limit --mfa-acr --mfa-amr --name --name-claim
     --no-wait --principal --public-client --request-id --reset --resource --scope --seal --seal-key-file --secrets-dir
