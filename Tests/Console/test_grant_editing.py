@@ -14,7 +14,7 @@ from support.marks import LONG
 from support.node import ACCOUNT
 from support.operator import conclave
 
-pytestmark = [LONG, pytest.mark.about("explain")]
+pytestmark = [LONG, pytest.mark.about("accessgrants", "explain")]
 
 
 @pytest.fixture(scope="module")

@@ -12,7 +12,7 @@ from support.marks import LONG
 from support.node import ACCOUNT
 from support.operator import conclave
 
-pytestmark = pytest.mark.about("explain")
+pytestmark = pytest.mark.about("accessgrants", "explain")
 
 READ = "secretsmanager:GetSecretValue"
 MARKUP = "<img src=x onerror=alert(1)>"

@@ -82,7 +82,8 @@ def test_create_names_the_rights_that_an_existing_user_keeps(node, iam, user):
         assert statement in notes and "AdministratorAccess" in notes and "only-iam" in notes
 
 
-def test_the_advice_for_a_user_without_rights_works(node, user, tmp_path):
+def test_the_advice_for_a_user_without_rights_works(own_node, user, tmp_path):
+    node = own_node  # Other tests leave policies for everybody on the shared one.
     folder = new_folder(node, "db")
     done = access(node, "key", "create", user)
     (advice,) = re.findall(r"no access to secrets yet. To give some, run: (.*)", done.stderr)
@@ -107,7 +108,8 @@ def test_policies_for_everybody_count_as_access(node, iam, user):
         iam.delete_role(RoleName=user)
 
 
-def test_create_prints_json(node, user):
+def test_create_prints_json(own_node, user):
+    node = own_node
     answer = json.loads(access(node, "key", "create", user, "--read", "a/*", "--format", "json").stdout)
     assert answer == {
         "access_key_id": Token.parse(answer["token"]).key_id,

@@ -78,7 +78,7 @@ struct CopyProtections {
         if !protections.isEmpty {
             let ended = protections.compactMap { $0["Description"]?.text }.joined(separator: "; ")
             var advice = "protect the target first"
-            if case .bool(false)? = comparison["TargetExists"], plan.skipped.contains("its resource policy"),
+            if case .bool(false)? = comparison["TargetExists"], plan.policy == nil,
                 comparison["SourcePolicy"]?.text == "denies"
             {
                 advice += ", have it copied by somebody who may get and put resource policies"
