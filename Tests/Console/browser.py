@@ -173,9 +173,10 @@ class Console:
         for name in names:
             self._use(self.control(name), "Enter")
 
-    def follow(self, name: str) -> None:
+    def follow(self, name: str, role: str = "link") -> None:
+        """Uses a control that leads to another page, and waits until the old one can no longer be mistaken for it."""
         self.page.evaluate("() => { window.arrival = new Promise(done => { onhashchange = () => done() }) }")
-        self._use(self.control(name, "link"), "Enter")
+        self._use(self.control(name, role), "Enter")
         self.page.evaluate("() => window.arrival")
 
     def tick(self, name: str) -> None:

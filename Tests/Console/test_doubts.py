@@ -226,7 +226,7 @@ def test_editors_of_a_parameter_refuse_and_correct(window, node, name, kind):
         return node.client(service="ssm").get_parameter(Name=f"/{name}", WithDecryption=True)["Parameter"]["Value"]
 
     console = window().load("parameters").sign_in()
-    console.press("Store a new parameter")
+    console.follow("Store a new parameter", "button")
     console.enter("Name", f"/{name}")
     console.control("Type", "combobox").select_option(kind)
     correct(console, "Value", "Store parameter", '{"a": 1}\n')

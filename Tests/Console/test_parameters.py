@@ -77,7 +77,7 @@ def test_secure_string_is_created_read_edited_and_deleted(console, ssm, path):
     newer = new_value()
     put(ssm, f"{path}/taken")
     console.load("parameters", folder=path).sign_in()
-    console.press("Store a new parameter")
+    console.follow("Store a new parameter", "button")
     console.enter("Value", value)
     console.choose("Type", "SecureString: hidden until somebody asks to decrypt it")
     console.expand("Description and tags")
@@ -252,7 +252,7 @@ def test_path_writer_can_edit_without_list_permission(console, node, ssm, path, 
         person(statement("Allow", "*", arn(node, f"{path}/*")), statement("Deny", "DescribeParameters"))
     )
     console.assert_text("ssm:DescribeParameters", "You can open a parameter")
-    console.press("Store a new parameter")
+    console.follow("Store a new parameter", "button")
     # The list's page has a field "Name" too.
     console.control("Store parameter").wait_for()
     console.enter("Name", name)

@@ -60,6 +60,8 @@ def test_a_clone_causes_a_finding_and_the_original_stays_restorable(start_backup
     clone = start_clone(backup)
     write(clone, "test")
     back_up(clone)
+    # A running clone would start a series too, which the wait below could take for the original's.
+    clone.pause()
     node.resume()
     # A node drops the requests that may have waited through its pause.
     members = {"Name": "real", "SecretString": "real", "ClientRequestToken": new_token()}
