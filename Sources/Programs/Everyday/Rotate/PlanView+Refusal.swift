@@ -1,0 +1,61 @@
+internal import AWSClient
+internal import CommandLine
+internal import JSON
+internal import RotationClient
+
+extension PlanView {
+    /// The cause of a refusal, and what to do.
+    var refusal: String {
+        let refusal = json["Refusal"]
+        let remedy: String? =
+            switch LoginRefusal.Code(rawValue: refusal?["Code"]?.text ?? "") {
+            case .form:
+                "'conclave secret edit \(name)\(ConnectionFlags().suffix)' changes the value. For a form that cannot rotate in place, rotate a JSON login "
+                    + "and build the value from it, as docs/use/run.md#map-variables shows. For another server, give --function."
+            case .member:
+                "Name one, and repeat your options:"
+                    + texts("Members", in: refusal).map {
+                        "\n  conclave secret rotate \("\(name)#\($0)".shellQuoted)\(ConnectionFlags().suffix)"
+                    }
+                    .joined()
+            case .engine:
+                "For a database, add --engine with postgres, mysql, mariadb or valkey. For any other server, give --function."
+            case .host: "Add --host HOST:PORT."
+            case .user: "Add --user NAME."
+            case .tls: "Use --tls verify or verify-ca, and start the runner with the server's CA as --trust-file."
+            case .administrator where !isSeparate: nil
+            case .administrator:
+                "Leave --admin out, or \(singleSecretAdvice)"
+            case .copies:
+                "  \(copies.joined(separator: "\n  "))\nIf no program uses a copy, delete it or add --allow-copies. Otherwise give it "
+                    + "a database user of its own"
+                    + (canMergeCopies ? ", or \(singleSecretAdvice)" : ".")
+            case .unfinished:
+                "Finish it with 'conclave secret rotate \(name)\(ConnectionFlags().suffix)', or end it with 'conclave rotation abandon \(name)\(ConnectionFlags().suffix)'."
+            case nil: nil
+            }
+        return [refusal?["Message"]?.text?.asOneLine, remedy].compactMap { $0 }.joined(separator: "\n")
+    }
+
+    /// Whether one JSON secret could replace the login and its copies. A copy in another environment would stay behind.
+    private var canMergeCopies: Bool {
+        let folder = name.lastIndex(of: "/").map { String(name[...$0]) } ?? ""
+        return json["Login"]?["Shape"]?.text != "members" && copies.allSatisfy { $0.hasPrefix(folder) }
+    }
+
+    /// Starts from the stored values, since the imported file may have a password that has rotated since.
+    private var singleSecretAdvice: String {
+        let folder = name.lastIndex(of: "/").map { String(name[...$0]) } ?? "FOLDER/"
+        return """
+            keep the variables in one JSON secret, in which the user, the password and URLs change together:
+              conclave secret export \(folder) --format json | conclave secret set \(folder)env
+            The application then reads it with 'conclave run --secret \(folder)env', or under 'secrets:' in place of the folder \
+            in .conclave.yaml. Once it does, delete the separate secrets, and rotate \(folder)env.
+            """
+    }
+
+    /// Whether the user and the password are separate variables.
+    private var isSeparate: Bool {
+        if case .bool(false)? = json["Login"]?["TakesAdministrator"] { true } else { false }
+    }
+}
