@@ -1,4 +1,5 @@
 package import ByteCodec
+import RotationClient
 import Secrets
 package import State
 
@@ -10,8 +11,12 @@ private let rowFormatWithCheck: UInt8 = 2
 private let rowFormatWithLogin: UInt8 = 3
 /// The row format of a dormant rotation: format 3, followed by the ``Dormancy``.
 private let rowFormatDormant: UInt8 = 4
+/// The row format while any field of level `.v0_14` is set: format 3, an optional ``Dormancy``, and those fields.
+private let rowFormatExtended: UInt8 = 5
 /// Replaces the flag `isEnabled` in the ``ReplicatedRotation`` of a dormant rotation.
 private let dormantMarker: UInt8 = 2
+/// Added to the flag `isEnabled`, or to ``dormantMarker``, if a ``BoundLogin`` follows.
+private let boundLoginMarker: UInt8 = 0x80
 /// Precedes the verdict of a ``LoginStatus`` that ends with the properties of level `.v0_13`.
 private let extendedLoginMarker: UInt8 = 0x80
 
@@ -80,7 +85,7 @@ extension SecretRotation: StateRow {
 
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         let format = try reader.number(UInt8.self)
-        guard (rowFormat...rowFormatDormant).contains(format) else { throw .unknownValue }
+        guard (rowFormat...rowFormatExtended).contains(format) else { throw .unknownValue }
         settings = try reader.read()
         lastRotatedAt = try reader.read()
         if try reader.flag() {
@@ -101,17 +106,31 @@ extension SecretRotation: StateRow {
         check = try reader.read()
         if check != nil { check?.isLoginCheck = try reader.flag() }
         login = try reader.read()
-        if format == rowFormatDormant {
+        if try format == rowFormatExtended ? reader.flag() : format == rowFormatDormant {
             dormancy = Dormancy(
                 account: try reader.read(), secret: try reader.read(), role: try reader.enumCase(),
                 since: try reader.read())
         }
+        if format == rowFormatExtended { try readExtendedFields(from: &reader) }
+    }
+
+    /// Whether a field of level `.v0_14` differs from its default. `apply` sets none below that level.
+    private var hasExtendedFields: Bool {
+        plannedLogin != nil
+    }
+
+    private mutating func readExtendedFields(from reader: inout ByteReader) throws(DecodingFailure) {
+        plannedLogin = try reader.read()
+    }
+
+    private func writeExtendedFields(to bytes: inout [UInt8]) {
+        bytes.write(plannedLogin)
     }
 
     package func write(to bytes: inout [UInt8]) {
         let hasLogin = login != nil || check?.isLoginCheck == true
         let format =
-            if dormancy != nil { rowFormatDormant } else if hasLogin {
+            if hasExtendedFields { rowFormatExtended } else if dormancy != nil { rowFormatDormant } else if hasLogin {
                 rowFormatWithLogin
             } else if check != nil { rowFormatWithCheck } else { rowFormat }
         bytes.write(format)
@@ -138,12 +157,14 @@ extension SecretRotation: StateRow {
         } else if let check {
             bytes.write(check)
         }
+        if format == rowFormatExtended { bytes.write(dormancy != nil) }
         if let dormancy {
             bytes.write(dormancy.account)
             bytes.write(dormancy.secret)
             bytes.write(dormancy.role.rawValue)
             bytes.write(dormancy.since)
         }
+        if format == rowFormatExtended { writeExtendedFields(to: &bytes) }
     }
 }
 
@@ -199,32 +220,41 @@ extension RotationCheck: ByteCodable {
 
 extension ReplicatedRotation: ByteCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
-        let function = try reader.functionNameOrARN()
-        let rules: RotationRules? = try reader.read()
-        let state = try reader.number(UInt8.self)
-        guard state <= dormantMarker else { throw .unknownValue }
-        self.init(
-            settings: RotationSettings(function: function, rules: rules, isEnabled: state == 1),
-            lastRotatedAt: try reader.read(), isDormant: state == dormantMarker)
+        let (settings, isDormant) = try RotationSettings.read(from: &reader)
+        self.init(settings: settings, lastRotatedAt: try reader.read(), isDormant: isDormant)
     }
 
     package func write(to bytes: inout some ByteWriter) {
-        bytes.write(settings.function)
-        bytes.write(optional: settings.rules) { $1.write(to: &$0) }
-        if isDormant { bytes.write(dormantMarker) } else { bytes.write(settings.isEnabled) }
+        settings.write(to: &bytes, isDormant: isDormant)
         bytes.write(optional: lastRotatedAt) { $0.write($1) }
     }
 }
 
 extension RotationSettings: ByteCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
-        self.init(function: try reader.functionNameOrARN(), rules: try reader.read(), isEnabled: try reader.flag())
+        let (settings, isDormant) = try Self.read(from: &reader)
+        guard !isDormant else { throw .unknownValue }
+        self = settings
     }
 
-    package func write(to bytes: inout [UInt8]) {
+    package func write(to bytes: inout [UInt8]) { write(to: &bytes, isDormant: false) }
+
+    fileprivate static func read(from reader: inout ByteReader) throws(DecodingFailure) -> (Self, isDormant: Bool) {
+        var settings = Self(function: try reader.functionNameOrARN(), rules: try reader.read(), isEnabled: false)
+        let byte = try reader.number(UInt8.self)
+        let state = byte & ~boundLoginMarker
+        guard state <= dormantMarker else { throw .unknownValue }
+        settings.isEnabled = state == 1
+        if byte != state { settings.boundLogin = try BoundLogin(from: &reader) }
+        return (settings, state == dormantMarker)
+    }
+
+    fileprivate func write(to bytes: inout some ByteWriter, isDormant: Bool) {
         bytes.write(function)
-        bytes.write(rules)
-        bytes.write(isEnabled)
+        bytes.write(optional: rules) { $1.write(to: &$0) }
+        let state: UInt8 = isDormant ? dormantMarker : isEnabled ? 1 : 0
+        bytes.write(boundLogin == nil ? state : state | boundLoginMarker)
+        boundLogin?.write(to: &bytes)
     }
 }
 

@@ -1,5 +1,6 @@
 import Crypto
 import Keyring
+package import RotationClient
 package import Secrets
 package import State
 
@@ -9,6 +10,9 @@ package struct RotationSettings: Equatable, Sendable {
     package var function: String
     package var rules: RotationRules?
     package var isEnabled: Bool
+    /// The only login that a built-in function for shared logins may use. Nil until BindLogin or the first working
+    /// login sets it, and always below level `.v0_14`. It outlasts every other change of the settings.
+    package var boundLogin: BoundLogin?
 
     package var schedule: RotationSchedule? { rules.flatMap { try? RotationSchedule($0) } }
 }
@@ -81,6 +85,8 @@ package struct SecretRotation: Equatable, Sendable {
     package var login: LoginStatus?
     /// Nil unless a takeover has disabled the rotation.
     var dormancy: Dormancy?
+    /// The login that a plan's test uses in place of the bound one. Nil unless that test is under way.
+    var plannedLogin: BoundLogin?
 
     /// When the leader must next start a rotation, a retry or a login check for this secret.
     package func dueAt(secret secretNumber: UInt64) -> Timestamp? {
