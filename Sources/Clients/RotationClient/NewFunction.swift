@@ -127,14 +127,17 @@ package struct FunctionView: Encodable {
     package let kind: String
     package let role: String
     package let variables: [String: String]
+    /// Names a setting that is stored without any effect.
+    package let note: String?
 
-    private enum CodingKeys: CodingKey { case name, arn, kind, role }
+    private enum CodingKeys: CodingKey { case name, arn, kind, role, note }
 
     package init(_ json: JSONValue) {
         func text(_ name: String) -> String { json[name]?.text ?? "" }
         name = text("FunctionName")
         arn = text("FunctionArn")
         role = text("Role")
+        note = json["StateReason"]?.text
         variables = json["Environment"]?["Variables"]?.textMembers ?? [:]
         kind = BuiltInFunction(handler: text("Handler"))?.rawValue ?? text("Runtime")
     }

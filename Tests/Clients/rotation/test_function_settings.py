@@ -63,7 +63,8 @@ def test_settings_stay_until_they_are_changed_or_removed(node, functions):
         "SnapStart": {**STORED["SnapStart"], "OptimizationStatus": "Off"},
     }
     assert found["State"] == "Active" and "VpcConfig has no effect" in found["StateReason"]
-    assert f"'{found['FunctionName']}': VpcConfig has no effect" in command(node, "function", "list").stderr
+    rows = command(node, "function", "list").stdout.splitlines()
+    assert any(found["FunctionArn"] in row and "VpcConfig has no effect" in row for row in rows)
 
     found = functions.update_function_configuration(
         FunctionName=arn,

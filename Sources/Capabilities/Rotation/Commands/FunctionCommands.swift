@@ -26,16 +26,13 @@ package enum FunctionCommands {
             repeat {
                 let page = try await client.lambda(.GET, query: marker.map { "Marker=" + $0.percentEncoded } ?? "")
                     .successBody()
-                for function in page.list("Functions") {
-                    let view = FunctionView(function)
-                    views.append(view)
-                    if let reason = function["StateReason"]?.text {
-                        FileHandles.printToStandardError("Warning: '\(view.name)': \(reason)")
-                    }
-                }
+                views += page.list("Functions").map(FunctionView.init)
                 marker = page["NextMarker"]?.text
             } while marker != nil
-            let table = TextTable.text(["NAME", "KIND", "ARN"], views.map { [$0.name, $0.kind, $0.arn] })
+            let hasNotes = views.contains { $0.note != nil }
+            let table = TextTable.text(
+                ["NAME", "KIND", "ARN"] + (hasNotes ? ["NOTE"] : []),
+                views.map { [$0.name, $0.kind, $0.arn] + (hasNotes ? [$0.note ?? ""] : []) })
             try CommandReport(
                 ["functions": views],
                 text: views.isEmpty ? "There is no function. 'conclave function create' makes one.\n" : table

@@ -137,10 +137,10 @@ struct FunctionCreate: AsyncParsableCommand {
                 let answer = try await client.call("DescribeSecret") { $0.member("SecretId", name) }
                 if answer.code == "ResourceNotFoundException" {
                     patterns[index] = selection.patternText
-                } else {
-                    FileHandles.printToStandardError(
-                        "Warning: '\(name)' is taken as a secret's name; for the folder, write '\(selection.patternText)'."
-                    )
+                } else if answer.status != 200 {
+                    throw ClientFailure(
+                        "cannot tell whether '\(name)' is a secret or a folder (\(answer.code ?? answer.refusal)); for the folder, "
+                            + "write '\(selection.patternText)'")
                 }
             }
         }
