@@ -23,6 +23,7 @@ extension LoginShape {
         writtenServer = variables["LOGIN_WRITTEN_SERVER"]
         tls = try value("LOGIN_TLS", TLSMode.init(rawValue:))
         administrator = variables[BuiltInFunction.administratorVariable]
+        followers = try LoginFollowers(variables: variables)
     }
 
     /// The names of the variables that a set-up may have filled from a secret's value.
@@ -38,6 +39,6 @@ extension LoginShape {
             "LOGIN_ENGINE": engine?.rawValue, "LOGIN_USER": user, "LOGIN_DATABASE": database,
             "LOGIN_SERVER": server?.description, "LOGIN_WRITTEN_SERVER": writtenServer, "LOGIN_TLS": tls?.rawValue,
             BuiltInFunction.administratorVariable: administrator,
-        ].compactMapValues { $0 }
+        ].compactMapValues { $0 }.merging(followers?.variables ?? [:]) { $1 }
     }
 }

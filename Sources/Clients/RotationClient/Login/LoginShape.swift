@@ -31,6 +31,7 @@ package struct LoginShape: Equatable, Sendable {
     package var tls: TLSMode?
     /// The name of the administrator's secret. It replaces a JSON login's `masterarn`.
     package var administrator: String?
+    package var followers: LoginFollowers?
 
     package init(form: Form) { self.form = form }
 
