@@ -121,11 +121,11 @@ package struct RotationWaiter {
     private func notes(of version: String, in status: JSONValue) -> String? {
         let steps = status.list("Events").filter { $0["VersionId"]?.text == version && $0["Kind"]?.text == "stepDone" }
         let start = steps.lastIndex { $0["Step"]?.text == "createSecret" } ?? 0
-        var notes = StepNotes(ofSteps: steps[start...].compactMap { $0["Detail"]?.text })
+        var notes = StepNotes(ofSteps: steps[start...].map { StepReport(event: $0).notes })
         // The node also reports a rotation that has brought no evidence.
         if let reason = status["RemainingSessions"]?.text { notes.sessions = .mayRemain(reason) }
         if notes.sessions == .noneLeft { notes.sessions = nil }
-        let text = notes.replacingNotes(of: "").dropFirst()
+        let text = notes.text.dropFirst()
         return text.isEmpty ? nil : String(text).asOneLine
     }
 

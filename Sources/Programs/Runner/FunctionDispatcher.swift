@@ -48,6 +48,6 @@ struct FunctionDispatcher: Sendable {
         case nil:
             throw FunctionFailure("Runtime.HandlerNotFound", "This runner has no function '\(invocation.handler)'.")
         }
-        return FunctionOutcome(message: try await RotatingSecret(invocation, cluster: cluster).perform(strategy))
+        return FunctionOutcome(try await RotatingSecret(invocation, cluster: cluster).perform(strategy))
     }
 }

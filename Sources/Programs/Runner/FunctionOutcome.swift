@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import RotationClient
 
 /// How an invocation ended.
 package struct FunctionOutcome: Sendable {
@@ -11,16 +12,20 @@ package struct FunctionOutcome: Sendable {
     /// The error, if the runner generated it. Nil for an error reported by the function itself, which may contain
     /// secrets.
     private(set) var failure: FunctionFailure?
+    /// Empty unless the runner itself has performed the step. A function's response cannot fill it.
+    private(set) var report = StepReport()
 
     /// Creates the successful outcome of a built-in function.
-    init(message: String) {
+    init(_ result: StepResult) {
+        report = result.report
         isError = false
-        payload = String(decoding: JSONText.bytes(["message": message]), as: UTF8.self)
+        payload = String(decoding: JSONText.bytes(["message": result.message]), as: UTF8.self)
     }
 
     init(_ failure: FunctionFailure) {
         isError = true
         self.failure = failure
+        report = failure.report
         payload = String(
             decoding: JSONText.bytes(["errorType": failure.type, "errorMessage": failure.message]), as: UTF8.self)
     }
@@ -64,9 +69,10 @@ struct FunctionFailure: Error, Equatable, CustomStringConvertible {
         "Function.ResponseSizeTooLarge", "The function's answer is larger than 256 KiB.")
 
     let type: String
-    let message: String
+    var message: String
     /// Whether a database has refused a password, so that another one might work.
     var isWrongPassword = false
+    var report = StepReport()
 
     init(_ type: String, _ message: String) {
         self.type = type

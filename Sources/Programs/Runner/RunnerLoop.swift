@@ -4,6 +4,7 @@ internal import HTTPClient
 internal import JSON
 internal import Logging
 internal import Processes
+internal import RotationClient
 internal import Synchronization
 
 /// Claims invocations up to the concurrency limit, runs them, and reports their outcomes.
@@ -172,6 +173,7 @@ struct RunnerLoop: Sendable {
                     json.member("IsError", outcome.isError)
                     json.member("Payload", outcome.payload)
                     if !outcome.log.isEmpty { json.member("Log", outcome.log) }
+                    json.object("Report") { outcome.report.write(to: &$0) }
                 }
             }
             // Return only the error code, since the message may quote the payload.

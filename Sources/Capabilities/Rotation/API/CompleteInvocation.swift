@@ -19,7 +19,16 @@ enum CompleteInvocation: Operation {
             id = InvocationID(members.required("Id", StringShape(1...64)))
             result = InvocationResult(
                 isError: members.flag("IsError"), text: members.optional("Payload", StringShape()) ?? "",
-                log: String((members.optional("Log", StringShape()) ?? "").unicodeScalars.suffix(4_096)))
+                log: String((members.optional("Log", StringShape()) ?? "").unicodeScalars.suffix(4_096)),
+                report: members.optional("Report", ReportShape()))
+        }
+    }
+
+    private struct ReportShape: Shape {
+        var placeholder: StepReport { StepReport() }
+
+        func read(_ value: JSONValue, at path: MemberPath, _ problems: inout Problems) -> StepReport? {
+            StepReport(value)
         }
     }
 
@@ -30,7 +39,8 @@ enum CompleteInvocation: Operation {
             guard let id = input.id, let invocation = try store.functions.invocation(id, of: call.account) else {
                 return []
             }
-            let result = try storedResult(of: input.result, invocation, store, call)
+            var result = try storedResult(of: input.result, invocation, store, call)
+            if try invocation.secret == nil || store.level() < .v0_14 { result.sentReport = nil }
             return [.completeInvocation(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, result)]
         }.flatMap { commands throws(APIError) in
             try call.propose(commands).map { _ in
@@ -42,7 +52,7 @@ enum CompleteInvocation: Operation {
     }
 
     /// Returns the part of a result that is stored. A direct invocation keeps its whole result. A rotation step keeps
-    /// one message with the secret's values masked, since error messages can quote anything.
+    /// one message and its report, with the secret's values masked, since error messages can quote anything.
     private static func storedResult(
         of result: InvocationResult, _ invocation: Invocation, _ store: StateStore, _ call: Call
     ) throws -> InvocationResult {
@@ -62,26 +72,34 @@ enum CompleteInvocation: Operation {
             ? "The function failed without an error message." : parts.joined(separator: ": ")
         if !result.isError, !isTest {
             // A successful step keeps only the text from `Note: ` onwards.
-            guard let noteMarker = message.firstRange(of: StepNotes.marker) else {
-                return InvocationResult(isError: false, text: "")
-            }
-            message.removeSubrange(..<noteMarker.lowerBound)
+            message.removeSubrange(..<(message.firstRange(of: StepNotes.marker)?.lowerBound ?? message.endIndex))
+        }
+        let function = try store.functions.function(of: invocation)
+        // Any other function can say what it likes, so only its notes count.
+        let isDatabaseFunction = function.flatMap { DatabaseFunctionKind(handler: $0.content.handler) } != nil
+        var report = isDatabaseFunction ? result.sentReport : StepReport()
+        if message.isEmpty, !result.isError, !isTest, report?.notes ?? StepNotes() == StepNotes() {
+            return InvocationResult(isError: false, text: "", report: report)
         }
         let address = SecretAddress(
             key: SecretKey(account: invocation.key.account, name: secret.name), suffix: secret.suffix)
         // Masking reveals whether a guess was right, so keep the message only if the function is allowed to read the
         // value.
-        let function = try store.functions.function(of: invocation)
         let shape = try function?.loginShape(in: store)
         do throws(APIError) {
             guard let function else { throw .functionNotFound(invocation.key.function) }
             let values = try FunctionRole(of: function, call).values(of: address, call)
             let mask =
-                DatabaseFunctionKind(handler: function.content.handler) == nil
-                ? ValueMask(values) : ValueMask(logins: values, shape: shape ?? LoginShape(form: .json))
-            return InvocationResult(isError: result.isError, text: mask.masking(message).printable)
+                isDatabaseFunction
+                ? ValueMask(logins: values, shape: shape ?? LoginShape(form: .json)) : ValueMask(values)
+            let text = mask.masking(message).printable
+            var notes = report?.notes ?? StepNotes()
+            if !isDatabaseFunction { notes = StepReport(parsing: text, isError: result.isError).notes }
+            report?.notes = mask.masking(notes)
+            return InvocationResult(isError: result.isError, text: text, report: report)
         } catch {
-            return InvocationResult(isError: result.isError, text: error.message ?? "")
+            return InvocationResult(
+                isError: result.isError, text: error.message ?? "", report: report.map { _ in StepReport() })
         }
     }
 }

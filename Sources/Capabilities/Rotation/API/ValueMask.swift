@@ -1,6 +1,7 @@
 internal import Crypto
 internal import JSON
 internal import RotationClient
+internal import State
 
 /// Masks a secret's values in a function's error message.
 ///
@@ -47,7 +48,7 @@ struct ValueMask {
         let logins = values.compactMap { try? shape.read($0) }
         passwords = credentials.map(\.password).filter { $0.count >= Self.valueByteCountMin }
         publicTexts =
-            InvocationResult.loginPhrases + StepNotes.phrases
+            StepReport.phrases
             + credentials.compactMap(\.user).flatMap { [$0, DatabaseLogin.otherUser(than: $0)] }
             + logins.flatMap { [$0.server?.host, $0.database].compactMap { $0 } }
     }
@@ -80,6 +81,21 @@ struct ValueMask {
             }
         }
         return String(decoding: output, as: UTF8.self)
+    }
+
+    /// Masks each note, and keeps as much of the notes as an event keeps of a message. A doubt about sessions stays one.
+    func masking(_ notes: StepNotes) -> StepNotes {
+        var room = StateLimits.rotationDetailCharactersMax
+        func kept(_ text: String) -> String {
+            guard room > 0 else { return "" }
+            let scalars = masking(text).printable.unicodeScalars.prefix(room)
+            room -= max(scalars.count, 1)
+            return String(scalars)
+        }
+        var masked = notes
+        if case .mayRemain(let reason) = notes.sessions { masked.sessions = .mayRemain(kept(reason)) }
+        masked.others = notes.others.map(kept).filter { !$0.isEmpty }
+        return masked
     }
 
     /// Flags the bytes where one of `publicTexts` stands, unless it is part of a longer word.

@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import LMDB
+internal import RotationClient
 internal import Secrets
 internal import State
 
@@ -59,8 +60,8 @@ package struct LoginStatus: Equatable, Sendable {
     fileprivate mutating func recordFailure(_ result: InvocationResult, at now: Timestamp) {
         isCheckPending = false
         guard holdsRotation else { return }
-        if result.isRefusedLogin { verdict = .refused }
-        retryAt = result.isRefusedLogin ? nil : now.adding(milliseconds: Self.retryMilliseconds)
+        if result.report.hasFailedLogin { verdict = .refused }
+        retryAt = result.report.hasFailedLogin ? nil : now.adding(milliseconds: Self.retryMilliseconds)
     }
 }
 
@@ -69,7 +70,7 @@ extension SecretRotation {
     mutating func recordLoginResult(_ result: InvocationResult, at now: Timestamp) {
         if result.isError {
             login?.recordFailure(result, at: now)
-        } else if result.isLoginWithPendingValue {
+        } else if result.report.workingLogins.contains(.pending) {
             endLoginDoubtUnlessLockedOut()
         } else {
             login = nil
@@ -96,42 +97,6 @@ extension SecretRotation {
 
     func isRotated(by function: String) -> Bool {
         settings.map { FunctionKey.name(in: $0.function) } == FunctionKey.name(in: function)
-    }
-}
-
-/// Reads what `conclave-database` says about a login, since runners report only text. `apply` uses these phrases, so a
-/// change needs a feature level.
-extension InvocationResult {
-    /// `conclave-database` writes one of these where the server's error code means a refusal. Older runners pass on the
-    /// server's English.
-    private static let wrongPasswordPhrases = [
-        "authentication failed", "28P01", "Access denied", "the password is wrong", "does not have the password",
-    ]
-    /// Valkey's administrator sees these in the user's ACL, without a login as the user.
-    private static let refusingACLPhrases = [
-        "does not have the password of AWSCURRENT", " has no user '", "' is off at ",
-    ]
-
-    /// Every phrase that `apply` or a command looks for in a report, which a ``ValueMask`` must leave alone.
-    static let loginPhrases =
-        wrongPasswordPhrases + refusingACLPhrases + [
-            "Login failed: ", "Login failed: AWSCURRENT ", "Login: AWSCURRENT works", "Login: AWSPENDING works",
-            "a rotation repairs", "Note: ",
-        ]
-
-    /// Whether the database has refused any login: the user's, or the administrator's.
-    var isRefusedLogin: Bool { isError && mentions(["Login failed: "]) && mentions(Self.wrongPasswordPhrases) }
-
-    var isRefusedCurrentLogin: Bool {
-        isRefusedLogin && mentions(["Login failed: AWSCURRENT "])
-            || isError && mentions(["Login failed: "]) && mentions(Self.refusingACLPhrases)
-    }
-
-    fileprivate var isLoginWithPendingValue: Bool { mentions(["Login: AWSPENDING works"]) }
-
-    private func mentions(_ phrases: [String]) -> Bool {
-        let message = text
-        return phrases.contains { message.contains($0) }
     }
 }
 

@@ -79,7 +79,9 @@ extension SecretRotation {
 
     mutating func endCheck(with result: InvocationResult, at now: Timestamp) {
         guard let token = check?.token else { return }
-        appendEvent(result.isError ? .testFailed : .testSucceeded, result.text, of: token, .testSecret, at: now)
+        appendEvent(
+            result.isError ? .testFailed : .testSucceeded, result.text, report: result.sentReport, of: token,
+            .testSecret, at: now)
         check = nil
     }
 }

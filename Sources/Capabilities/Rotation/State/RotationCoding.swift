@@ -97,9 +97,7 @@ extension SecretRotation: StateRow {
         invocation = try reader.read()
         currentVersion = try reader.read()
         events = try reader.list(max: StateLimits.rotationEventsMax) { reader throws(DecodingFailure) in
-            RotationEvent(
-                at: try reader.read(), kind: try reader.enumCase(), token: try reader.read(),
-                step: try reader.enumCase(), detail: try reader.text())
+            try reader.read(RotationEvent.self)
         }
         if format == rowFormatWithCheck { check = try reader.read(RotationCheck.self) }
         guard format >= rowFormatWithLogin else { return }
@@ -143,13 +141,7 @@ extension SecretRotation: StateRow {
         bytes.write(run)
         bytes.write(invocation)
         bytes.write(currentVersion)
-        bytes.write(list: events) {
-            $0.write($1.at)
-            $0.write($1.kind.rawValue)
-            $0.write($1.token)
-            $0.write($1.step.rawValue)
-            $0.write($1.detail)
-        }
+        bytes.write(list: events) { $0.write($1) }
         if format >= rowFormatWithLogin {
             bytes.write(check)
             if let check { bytes.write(check.isLoginCheck) }

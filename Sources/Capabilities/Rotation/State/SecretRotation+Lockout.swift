@@ -29,19 +29,12 @@ extension SecretRotation {
         }
         let attempts = events.filter { $0.step == .setSecret && ($0.kind == .stepDone || $0.kind == .stepFailed) }
         return attempts.last { $0.kind == .stepDone } ?? events.last { $0.isCheck(thatLoggedInWith: .pending) }
-            ?? attempts.prefix(1).first { $0.detail.hasSuffix(InvocationClaim.timeoutPhrase) }
+            ?? attempts.prefix(1).first { $0.report.failedStage == .timeout }
     }
 }
 
 extension RotationEvent {
-    /// Runners report only text, so this reads the report of `conclave-database`. `apply` uses it, so a change needs a
-    /// feature level.
-    fileprivate func isCheck(thatLoggedInWith label: StagingLabel) -> Bool {
-        kind == .testSucceeded && detail.contains("Login: \(label.rawValue) works")
+    fileprivate func isCheck(thatLoggedInWith login: StepReport.Login) -> Bool {
+        kind == .testSucceeded && report.workingLogins.contains(login)
     }
-}
-
-extension InvocationClaim {
-    /// Ends the error of a step whose runner has vanished.
-    static let timeoutPhrase = "has not reported in time."
 }

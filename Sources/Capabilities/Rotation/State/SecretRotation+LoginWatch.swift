@@ -1,3 +1,4 @@
+internal import RotationClient
 internal import Secrets
 internal import State
 
@@ -55,7 +56,7 @@ extension SecretRotation {
     /// - Parameter isOutdated: Whether the value or the function has changed since.
     mutating func endLoginCheck(with result: InvocationResult, isOutdated: Bool, at now: Timestamp) {
         if let login, !login.isAfterRecovery {
-            if result.isRefusedLogin {
+            if result.report.hasFailedLogin {
                 self.login?.failedLoginCount = min(login.failedLoginCount, LoginStatus.failedLoginsMax - 1) + 1
             }
             guard !isOutdated else {

@@ -6,15 +6,15 @@ internal import State
 extension SecretRotation {
     /// The notes of the last successful rotation, except the one on sessions. They have no "Note: " and no final full
     /// stop.
-    package var lastRotationNotes: [String] { StepNotes(ofSteps: lastRotationEvents.map(\.detail)).others }
+    package var lastRotationNotes: [String] { StepNotes(ofSteps: lastRotationEvents.map(\.report.notes)).others }
 
     /// For a personal login: nil only if the last successful rotation has shown that no session of the user is left.
     /// Otherwise the cause and the remedy, which complete "Open sessions may remain: ", without a final full stop.
     package var remainingSessionsReason: String? {
         let events = lastRotationEvents
-        if case .mayRemain(let reason) = StepNotes(ofSteps: events.map(\.detail)).sessions { return reason }
+        if case .mayRemain(let reason) = StepNotes(ofSteps: events.map(\.report.notes)).sessions { return reason }
         // Only testSecret looks after the password is set.
-        if events.contains(where: { $0.step == .testSecret && StepNotes(in: $0.detail).sessions == .noneLeft }) {
+        if events.contains(where: { $0.step == .testSecret && $0.report.notes.sessions == .noneLeft }) {
             return nil
         }
         guard lastRotatedAt != nil else { return "no rotation has succeeded yet. Rotate the secret" }
@@ -34,6 +34,6 @@ extension SecretRotation {
         let steps = [RotationStep.createSecret, .setSecret, .testSecret].compactMap { step in
             run.first { $0.kind == .stepDone && $0.step == step }
         }
-        return steps.filter { !$0.detail.isEmpty } + [events[end]]
+        return steps.filter { !$0.detail.isEmpty || $0.report.notes != StepNotes() } + [events[end]]
     }
 }

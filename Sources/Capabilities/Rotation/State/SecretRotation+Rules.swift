@@ -1,3 +1,4 @@
+internal import RotationClient
 package import Secrets
 internal import State
 
@@ -56,9 +57,9 @@ extension SecretRotation {
         appendEvent(.paused, at: now)
     }
 
-    mutating func abandon(_ reason: String, at now: Timestamp) {
+    mutating func abandon(_ reason: String, report: StepReport? = nil, at now: Timestamp) {
         guard let isTest = run?.isTest else { return }
-        endRun(isTest ? .testFailed : .abandoned, reason, at: now)
+        endRun(isTest ? .testFailed : .abandoned, reason, report: report, at: now)
         // The test may have stood for the check of a write.
         if isTest, login?.isAfterRecovery == false { login?.requestCheck() }
         // Moves the window, since the next rotation would otherwise start immediately.
@@ -73,11 +74,14 @@ extension SecretRotation {
         guard let run, run.phase == .invoked else { return }
         if run.isTest {
             recordManualTest(result, by: run.function, at: now)
-            return endRun(result.isError ? .testFailed : .testSucceeded, result.text, at: now)
+            return endRun(
+                result.isError ? .testFailed : .testSucceeded, result.text, report: result.sentReport, at: now)
         }
         if result.isError {
             let isLockedOut = functionKind == .replacesPassword && unfinishedPasswordEvent != nil
-            return recordFailure(result.text, isUrgent: isLockedOut || functionKind == .endsPersonalLogin, at: now)
+            return recordFailure(
+                result.text, report: result.sentReport, isUrgent: isLockedOut || functionKind == .endsPersonalLogin,
+                at: now)
         }
         // The function has logged in with the value that is about to become current.
         if run.step == .testSecret, login?.isAfterRecovery == true { endLoginDoubtUnlessLockedOut() }
@@ -86,7 +90,7 @@ extension SecretRotation {
                 ? recordSuccess(at: now)
                 : recordFailure("The function has not moved AWSCURRENT to the new version.", at: now)
         }
-        appendEvent(.stepDone, result.text, at: now)
+        appendEvent(.stepDone, result.text, report: result.sentReport, at: now)
         self.run?.step = nextStep
         self.run?.phase = .ready
     }
@@ -139,9 +143,11 @@ extension SecretRotation {
 
     /// Schedules a retry with exponential backoff. Retries never stop by themselves, since the database may already
     /// have the new password.
-    private mutating func recordFailure(_ reason: String, isUrgent: Bool = false, at now: Timestamp) {
+    private mutating func recordFailure(
+        _ reason: String, report: StepReport? = nil, isUrgent: Bool = false, at now: Timestamp
+    ) {
         guard let count = run?.failureCount else { return }
-        appendEvent(.stepFailed, reason, at: now)
+        appendEvent(.stepFailed, reason, report: report, at: now)
         run?.failureCount = count &+ 1
         let limit = isUrgent ? Self.urgentBackoffMillisecondsMax : Self.backoffMillisecondsMax
         run?.phase = .backingOff(
@@ -157,22 +163,30 @@ extension SecretRotation {
         scheduleNextWindow(after: max(now, run.startedAt))
     }
 
-    private mutating func endRun(_ kind: RotationEvent.Kind, _ detail: String, at now: Timestamp) {
-        appendEvent(kind, detail, at: now)
+    private mutating func endRun(
+        _ kind: RotationEvent.Kind, _ detail: String, report: StepReport? = nil, at now: Timestamp
+    ) {
+        appendEvent(kind, detail, report: report, at: now)
         run = nil
     }
 
-    private mutating func appendEvent(_ kind: RotationEvent.Kind, _ detail: String = "", at now: Timestamp) {
-        if let run { appendEvent(kind, detail, of: run.token, run.step, at: now) }
+    private mutating func appendEvent(
+        _ kind: RotationEvent.Kind, _ detail: String = "", report: StepReport? = nil, at now: Timestamp
+    ) {
+        if let run { appendEvent(kind, detail, report: report, of: run.token, run.step, at: now) }
     }
 
     mutating func appendEvent(
-        _ kind: RotationEvent.Kind, _ detail: String = "", of token: VersionID, _ step: RotationStep, at now: Timestamp
+        _ kind: RotationEvent.Kind, _ detail: String = "", report: StepReport? = nil, of token: VersionID,
+        _ step: RotationStep, at now: Timestamp
     ) {
         let detail = String(detail.unicodeScalars.prefix(StateLimits.rotationDetailCharactersMax))
+        var report = report
+        // Events are shown to callers who may not read the value, which the login comes from.
+        report?.login = nil
         events =
             events.suffix(StateLimits.rotationEventsMax - 1) + [
-                RotationEvent(at: now, kind: kind, token: token, step: step, detail: detail)
+                RotationEvent(at: now, kind: kind, token: token, step: step, detail: detail, storedReport: report)
             ]
     }
 }

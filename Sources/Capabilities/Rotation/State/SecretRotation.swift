@@ -61,6 +61,12 @@ package struct RotationEvent: Equatable, Sendable {
     package var token: VersionID
     package var step: RotationStep
     package var detail: String
+    /// Nil below level `.v0_14`, and for a step by a runner of release 0.13.0.
+    var storedReport: StepReport?
+
+    package var report: StepReport {
+        storedReport ?? StepReport(parsing: detail, isError: kind != .stepDone && kind != .testSucceeded)
+    }
 }
 
 /// The complete rotation state of one secret. It has its own row, which exists only for secrets that were ever rotated

@@ -1,4 +1,5 @@
 import LMDB
+import RotationClient
 import Secrets
 import State
 
@@ -24,7 +25,7 @@ extension Transition {
         case .rotate(let function, let rules, let start):
             responseVersion = try applyRotate(&update, by: function, rules, start, in: txn)
         case .test(let function, let copy):
-            update.abandonTest(at: mutation.at)
+            update.abandonTest(at: mutation.at, mutation.level)
             try startTest(&update, by: function, on: copy, in: txn)
             responseVersion = copy.id
         case .beginCheck(let function, let checkedVersion):
@@ -47,7 +48,7 @@ extension Transition {
             guard oldRotation.run != nil || record.unfinishedVersion != nil else {
                 throw StoreFailure.rotation(.notInProgress)
             }
-            update.abandonTest(at: mutation.at)
+            update.abandonTest(at: mutation.at, mutation.level)
             update.rotation.abandon("An operator has given it up.", at: mutation.at)
             update.record.detach(.pending)
             responseVersion = nil
@@ -73,7 +74,7 @@ extension Transition {
         in txn: borrowing WriteTransaction
     ) throws -> VersionID? {
         let previousSettings = update.rotation.settings
-        update.abandonTest(at: mutation.at)
+        update.abandonTest(at: mutation.at, mutation.level)
         let resumesEditedRun = try resumesEditedRun(update, start, in: txn)
         update.rotation.settings = RotationSettings(
             function: function, rules: rules ?? previousSettings?.rules, isEnabled: true)
@@ -159,7 +160,7 @@ extension Transition {
                 result, functionKind: try databaseFunctionKind(for: oldRotation, in: txn), at: mutation.at,
                 mutation.level)
         }
-        if result.isRefusedCurrentLogin, oldRotation.triesCurrentLogin(in: key),
+        if result.report.isCurrentLoginRefused, oldRotation.triesCurrentLogin(in: key),
             try store.rotations.watchesLogin(of: oldRotation, at: mutation.level, in: txn)
         {
             update.rotation.recordRefusedLogin(of: record.reference, at: mutation.at)
@@ -306,10 +307,11 @@ extension Transition {
 
 extension Transition.RotationUpdate {
     /// Abandons a running test, since a test must never block another operation.
-    fileprivate mutating func abandonTest(at now: Timestamp) {
+    fileprivate mutating func abandonTest(at now: Timestamp, _ level: FeatureLevel) {
         guard rotation.run?.isTest == true else { return }
         dropTestCopy()
-        rotation.abandon("Another call has ended the test.", at: now)
+        rotation.abandon(
+            StepReport.displacedMessage, report: level >= .v0_14 ? StepReport(failedStage: .displaced) : nil, at: now)
     }
 
     /// Deletes the version that was copied for a test, unless its labels have been changed in the meantime.

@@ -21,8 +21,7 @@ struct DatabaseHelper: Sendable {
 
     let sandbox: Sandbox
 
-    /// - Returns: The helper's description of what it did, with a note on a personal login's sessions.
-    func send(_ request: SecretBytes, for invocation: ClaimedInvocation) async throws -> String {
+    func send(_ request: SecretBytes, for invocation: ClaimedInvocation) async throws -> StepResult {
         var job = Sandbox.Job(command: [Self.sandboxPath], memoryMiB: invocation.memoryMiB)
         job.input = request
         // The helper finds the system's authorities by itself, and must not take them for an explicit choice.
@@ -35,26 +34,25 @@ struct DatabaseHelper: Sendable {
         let result = try await sandbox.run(job, ProcessTimer(.seconds(invocation.timeoutSeconds)))
         guard case .exited(let status) = result.exitStatus else { throw result.exitStatus.failure(of: invocation) }
         // Skip lines that are not the helper's JSON, since client libraries print their own warnings.
-        let answer = result.lines.compactMap { SecretObject(SecretBytes(utf8: $0)) }.last { $0.json["message"] != nil }
-        guard let message = answer?.string("message")
+        let answers = result.lines.compactMap { try? JSONReader.read($0.utf8.span.bytes) }
+        guard let answer = answers.last(where: { $0["message"] != nil }), let message = answer["message"]?.text
         else {
             let hint = status == 127 ? " Are libpq and libmariadb installed?" : ""
             throw FunctionFailure.unavailable("\(Self.name) ended with status \(status) and no answer.\(hint)")
         }
+        // An upgrade replaces the two programs one after the other, and a helper of release 0.13.0 sends no report.
+        var report = answer["report"].map { StepReport($0) } ?? StepReport(parsing: message, isError: status != 0)
         guard status == 0 else {
             var failure = FunctionFailure("DatabaseError", message)
-            failure.isWrongPassword = answer?.string("code") == "WrongPassword"
+            failure.isWrongPassword = answer["code"]?.text == "WrongPassword"
+            failure.report = report
             throw failure
         }
-        var notes = StepNotes(in: message)
-        if let reason = answer?.string("remainingSessions") {
-            notes.sessions = .mayRemain(reason)
-        } else if answer?.string("code") == "NoSessionsLeft" {
-            notes.sessions = .noneLeft
-        } else {
-            return message
-        }
-        return notes.replacingNotes(of: message)
+        let notesText = report.notes.text
+        if answer["code"]?.text == "NoSessionsLeft" { report.notes.sessions = .noneLeft }
+        if let reason = answer["remainingSessions"]?.text { report.notes.sessions = .mayRemain(reason) }
+        return StepResult(
+            summary: message.hasSuffix(notesText) ? String(message.dropLast(notesText.count)) : message, report: report)
     }
 
     private static func findExecutable() throws -> String {

@@ -84,11 +84,11 @@ struct DatabaseStrategy: LoginStrategy {
         return clone
     }
 
-    func set(_ secret: RotatingSecret) async throws -> String { try await runHelper("set", secret) }
-    func test(_ secret: RotatingSecret) async throws -> String { try await runHelper("test", secret) }
-    func dryRun(_ secret: RotatingSecret) async throws -> String { try await runHelper("check", secret) }
+    func set(_ secret: RotatingSecret) async throws -> StepResult { try await runHelper("set", secret) }
+    func test(_ secret: RotatingSecret) async throws -> StepResult { try await runHelper("test", secret) }
+    func dryRun(_ secret: RotatingSecret) async throws -> StepResult { try await runHelper("check", secret) }
 
-    private func runHelper(_ action: String, _ secret: RotatingSecret) async throws -> String {
+    private func runHelper(_ action: String, _ secret: RotatingSecret) async throws -> StepResult {
         let value = try await secret.currentBytes()
         let current = try secret.login(in: value)
         let isDryRun = secret.invocation.isDryRun
@@ -115,6 +115,6 @@ struct DatabaseStrategy: LoginStrategy {
             }
         }
         return try await helper.send(request.text, for: secret.invocation)
-            + (action == "test" ? "" : secret.staleMemberNote(for: value))
+            .adding(note: action == "test" ? nil : secret.staleMemberNote(for: value))
     }
 }

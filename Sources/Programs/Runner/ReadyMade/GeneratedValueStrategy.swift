@@ -16,7 +16,7 @@ struct GeneratedValueStrategy: RotationStrategy {
         return value.text
     }
 
-    func set(_ secret: RotatingSecret) -> String { "There is nothing to set." }
-    func test(_ secret: RotatingSecret) -> String { "There is nothing to test." }
-    func dryRun(_ secret: RotatingSecret) -> String { "A password can be made by the function's rules." }
+    func set(_ secret: RotatingSecret) -> StepResult { "There is nothing to set." }
+    func test(_ secret: RotatingSecret) -> StepResult { "There is nothing to test." }
+    func dryRun(_ secret: RotatingSecret) -> StepResult { "A password can be made by the function's rules." }
 }

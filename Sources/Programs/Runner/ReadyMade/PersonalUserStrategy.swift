@@ -28,18 +28,18 @@ struct PersonalUserStrategy: RotationStrategy {
 
     /// Ends the access anyway, since the person may have damaged or filled the secret.
     func handleFailedCreation(of secret: RotatingSecret) async -> String? {
-        (try? await runHelper("revoke", secret, pending: nil)) ?? "The user could not be locked either."
+        (try? await runHelper("revoke", secret, pending: nil))?.message ?? "The user could not be locked either."
     }
 
-    func set(_ secret: RotatingSecret) async throws -> String {
+    func set(_ secret: RotatingSecret) async throws -> StepResult {
         try await runHelper("set", secret, pending: try await secret.pendingValue().flatMap(SecretObject.init))
     }
 
-    func test(_ secret: RotatingSecret) async throws -> String {
+    func test(_ secret: RotatingSecret) async throws -> StepResult {
         try await runHelper("test", secret, pending: try await secret.pendingValue().flatMap(SecretObject.init))
     }
 
-    func dryRun(_ secret: RotatingSecret) async throws -> String {
+    func dryRun(_ secret: RotatingSecret) async throws -> StepResult {
         let pending = SecretObject(try await newValue(for: secret))
         // The helper compares the server that the secret names, if any, with the function's.
         var current = pending ?? SecretObject()
@@ -88,7 +88,7 @@ struct PersonalUserStrategy: RotationStrategy {
 
     private func runHelper(
         _ action: String, _ secret: RotatingSecret, current: SecretObject = SecretObject(), pending: SecretObject?
-    ) async throws -> String {
+    ) async throws -> StepResult {
         var request = SecretObject()
         request.set("engine", .string(engine.rawValue))
         request.set("users", .string("personal"))

@@ -4,15 +4,15 @@ internal import FoundationEssentials
 internal import JSON
 internal import RotationClient
 
-/// The target-specific part of a built-in rotation function. Each returned string describes what was done.
+/// The target-specific part of a built-in rotation function.
 protocol RotationStrategy: Sendable {
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes
     /// The setSecret step: makes the target accept the pending value.
-    func set(_ secret: RotatingSecret) async throws -> String
+    func set(_ secret: RotatingSecret) async throws -> StepResult
     /// The testSecret step: checks that the target accepts the pending value.
-    func test(_ secret: RotatingSecret) async throws -> String
+    func test(_ secret: RotatingSecret) async throws -> StepResult
     /// Checks whether a rotation would work, without changing anything.
-    func dryRun(_ secret: RotatingSecret) async throws -> String
+    func dryRun(_ secret: RotatingSecret) async throws -> StepResult
     /// Whether the pending value belongs to a second user, so that the current user stays the template until the
     /// rotation ends.
     var alternatesUsers: Bool { get }
@@ -142,16 +142,17 @@ struct RotatingSecret: Sendable {
         return values
     }
 
-    func perform(_ strategy: any RotationStrategy) async throws -> String {
+    func perform(_ strategy: any RotationStrategy) async throws -> StepResult {
         do { return try await performStep(strategy) } catch {
             guard step == .createSecret, !invocation.isDryRun,
-                let consequence = await strategy.handleFailedCreation(of: self), let failure = error as? FunctionFailure
+                let consequence = await strategy.handleFailedCreation(of: self), var failure = error as? FunctionFailure
             else { throw error }
-            throw FunctionFailure(failure.type, "\(failure.message) \(consequence)")
+            failure.message += " " + consequence
+            throw failure
         }
     }
 
-    private func performStep(_ strategy: any RotationStrategy) async throws -> String {
+    private func performStep(_ strategy: any RotationStrategy) async throws -> StepResult {
         let versionIDs = try await versionsByLabel()
         if invocation.isDryRun {
             try await strategy.checkSetup(of: self)
@@ -176,8 +177,10 @@ struct RotatingSecret: Sendable {
             try await secret.putPending(value)
             // The revision catches up on the steps that are done already.
             if step == .testSecret {
-                let messages = [try await strategy.set(secret), try await strategy.test(secret)]
-                return StepNotes(ofSteps: messages).replacingNotes(of: messages[1])
+                let setNotes = try await strategy.set(secret).report.notes
+                var result = try await strategy.test(secret)
+                result.report.notes = StepNotes(ofSteps: [setNotes, result.report.notes])
+                return result
             }
             if step == .finishSecret { _ = try await strategy.set(secret) }
         }
@@ -186,13 +189,16 @@ struct RotatingSecret: Sendable {
         case .setSecret: return try await strategy.set(secret)
         case .testSecret: return try await strategy.test(secret)
         case .finishSecret:
+            var test: StepResult?
             if secret.versionID != versionID {
-                _ = try await strategy.test(secret)
+                test = try await strategy.test(secret)
             } else if invocation.revisionPrefix != nil {
-                try await checkNotRevoked(strategy)
+                test = try await checkNotRevoked(strategy)
             }
             // The labels were read before the values, so this fails if a later edit would be lost.
-            return try await secret.finish(replacing: versionIDs["AWSCURRENT"])
+            var result = try await secret.finish(replacing: versionIDs["AWSCURRENT"])
+            result.report.workingLogins = test?.report.workingLogins ?? []
+            return result
         }
     }
 
@@ -203,29 +209,48 @@ struct RotatingSecret: Sendable {
     }
 
     /// Fails if the pending password was replaced by hand since testSecret. Any other failure would prolong a lockout.
-    private func checkNotRevoked(_ strategy: any RotationStrategy) async throws {
-        do { _ = try await strategy.test(self) } catch let failure as FunctionFailure where !failure.isWrongPassword {}
+    private func checkNotRevoked(_ strategy: any RotationStrategy) async throws -> StepResult? {
+        do { return try await strategy.test(self) } catch let failure as FunctionFailure where !failure.isWrongPassword
+        { return nil }
     }
 
     /// Performs a dry run. The event's version is the current one, a copy of it, or that of an unfinished rotation
     /// whose password the database already has.
-    private func performDryRun(_ strategy: any RotationStrategy, isPending: Bool) async throws -> String {
+    private func performDryRun(_ strategy: any RotationStrategy, isPending: Bool) async throws -> StepResult {
         guard isPending, let pending = try await pendingValue(),
             let current = try await secrets.value(of: secretID, stage: "AWSCURRENT"),
             !isEqualInConstantTime(pending.bytes, current.bytes)
         else { return try await strategy.dryRun(self) }
         if strategy.alternatesUsers {
-            let testMessage = try await strategy.test(self)
-            return "\(testMessage) \(try await strategy.dryRun(self))"
+            let test = try await strategy.test(self)
+            var result = try await strategy.dryRun(self)
+            result.summary = "\(test.summary) \(result.summary)"
+            return result
         }
         var rotated = self
         rotated.currentOverride = pending
-        func relabelled(_ text: String) -> String { text.replacing("AWSCURRENT", with: "AWSPENDING") }
-        do { return relabelled(try await strategy.dryRun(rotated)) } catch let failure as FunctionFailure {
+        do {
+            var result = try await strategy.dryRun(rotated)
+            Self.relabelAsPending(&result.summary, &result.report)
+            return result
+        } catch let failure as FunctionFailure {
             // Somebody may have set the database back to the current password.
             if failure.isWrongPassword { return try await strategy.dryRun(self) }
-            throw FunctionFailure(failure.type, relabelled(failure.message))
+            var (message, report) = (failure.message, failure.report)
+            Self.relabelAsPending(&message, &report)
+            var relabelled = FunctionFailure(failure.type, message)
+            relabelled.report = report
+            throw relabelled
         }
+    }
+
+    /// Corrects the result of a dry run in which the pending value has stood for the current one.
+    private static func relabelAsPending(_ message: inout String, _ report: inout StepReport) {
+        func relabelled(_ text: String) -> String { text.replacing("AWSCURRENT", with: "AWSPENDING") }
+        message = relabelled(message)
+        report.notes.others = report.notes.others.map(relabelled)
+        if report.workingLogins.remove(.current) != nil { report.workingLogins.insert(.pending) }
+        if report.refusal == .current { report.refusal = .pending }
     }
 
     /// Maps each staging label to the ID of the version that has it.
@@ -247,7 +272,7 @@ struct RotatingSecret: Sendable {
         return try await secrets.value(of: secretID, stage: "AWSPENDING")
     }
 
-    private func createPendingVersion(_ strategy: any RotationStrategy) async throws -> String {
+    private func createPendingVersion(_ strategy: any RotationStrategy) async throws -> StepResult {
         guard try await pendingValue() == nil else { return "The version has its value already." }
         try await putPending(try await strategy.newValue(for: self))
         return "The version has a new password."
@@ -263,7 +288,7 @@ struct RotatingSecret: Sendable {
         }
     }
 
-    private func finish(replacing currentVersionID: String?) async throws -> String {
+    private func finish(replacing currentVersionID: String?) async throws -> StepResult {
         do {
             try await secrets.call("UpdateSecretVersionStage") { json in
                 json.member("SecretId", secretID)

@@ -24,11 +24,11 @@ struct ValkeyStrategy: LoginStrategy {
     func pendingUser(for current: DatabaseLogin, _ invocation: ClaimedInvocation) -> String? { current.user }
 
     func testCurrent(_ secret: RotatingSecret) async throws { _ = try await dryRun(secret) }
-    func set(_ secret: RotatingSecret) async throws -> String { try await runHelper("set", secret) }
-    func test(_ secret: RotatingSecret) async throws -> String { try await runHelper("test", secret) }
-    func dryRun(_ secret: RotatingSecret) async throws -> String { try await runHelper("check", secret) }
+    func set(_ secret: RotatingSecret) async throws -> StepResult { try await runHelper("set", secret) }
+    func test(_ secret: RotatingSecret) async throws -> StepResult { try await runHelper("test", secret) }
+    func dryRun(_ secret: RotatingSecret) async throws -> StepResult { try await runHelper("check", secret) }
 
-    private func runHelper(_ action: String, _ secret: RotatingSecret) async throws -> String {
+    private func runHelper(_ action: String, _ secret: RotatingSecret) async throws -> StepResult {
         let value = try await secret.currentBytes()
         let current = try secret.login(in: value)
         var request = try secret.helperRequest(action, engine: "valkey", users: "single", current: current)
@@ -45,7 +45,7 @@ struct ValkeyStrategy: LoginStrategy {
                 }))
         if let administrator = try await secret.administrator(of: current) { request.setAdministrator(administrator) }
         return try await helper.send(request.text, for: secret.invocation)
-            + (action == "test" ? "" : secret.staleMemberNote(for: value))
+            .adding(note: action == "test" ? nil : secret.staleMemberNote(for: value))
     }
 
     private func recentPasswords(of secret: RotatingSecret) async throws -> [SecretBytes] {

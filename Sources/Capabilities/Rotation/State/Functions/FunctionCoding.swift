@@ -1,4 +1,5 @@
 package import ByteCodec
+internal import RotationClient
 import Secrets
 package import State
 
@@ -17,9 +18,13 @@ extension FunctionCommand {
                 function: try reader.functionNameOrARN(), number: try reader.read(), payload: try reader.text(),
                 isSynchronous: try reader.flag())
         case 5: self = .claimInvocation(try reader.read(), try reader.read(), until: try reader.read())
-        case 6:
-            self = .completeInvocation(
-                try reader.read(), nonce: try reader.read(), secret: try reader.read(), try reader.read())
+        case let tag where tag == 6 || tag == 10:
+            let (key, nonce, secret): (InvocationKey, UInt64, SecretName?) = try (
+                reader.read(), reader.read(), reader.read()
+            )
+            var result: InvocationResult = try reader.read()
+            if tag == 10 { result.sentReport = try reader.read(StepReport.self) }
+            self = .completeInvocation(key, nonce: nonce, secret: secret, result)
         case 7: self = .expireInvocation(try reader.read())
         case 8: self = .removeInvocation(try reader.read())
         case 9: self = .resumeAllRotations
@@ -55,11 +60,12 @@ extension FunctionCommand {
             bytes.write(claim)
             bytes.write(deadline)
         case .completeInvocation(let key, let nonce, let secret, let result):
-            bytes.write(UInt8(6))
+            bytes.write(UInt8(result.sentReport == nil ? 6 : 10))
             bytes.write(key)
             bytes.write(nonce)
             bytes.write(secret)
             bytes.write(result)
+            if let report = result.sentReport { bytes.write(report) }
         case .expireInvocation(let key):
             bytes.write(UInt8(7))
             bytes.write(key)
@@ -204,6 +210,7 @@ extension InvocationClaim: ByteCodable {
     }
 }
 
+/// Omits ``sentReport``, which only the command has.
 extension InvocationResult: ByteCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         self.init(isError: try reader.flag(), text: try reader.text(), log: try reader.text())

@@ -11,6 +11,14 @@ extension Command {
 extension FunctionCommand: StateCommand {
     package static let tags = [22]
 
+    package var level: FeatureLevel {
+        if case .completeInvocation(_, _, _, let result) = self, result.sentReport != nil {
+            .v0_14
+        } else {
+            .oldestServed
+        }
+    }
+
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
         // Authorization reads a function's policy without waiting for a commit, so the change must be committed before

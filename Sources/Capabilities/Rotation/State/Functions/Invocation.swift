@@ -1,3 +1,4 @@
+package import RotationClient
 package import Secrets
 package import State
 
@@ -38,11 +39,17 @@ package struct InvocationResult: Equatable, Sendable {
     package var text: String
     /// The tail of the function's output, returned to a direct caller.
     package var log: String
+    /// Nil for a direct invocation, below level `.v0_14`, and from a runner of release 0.13.0.
+    package var sentReport: StepReport?
 
-    package init(isError: Bool, text: String, log: String = "") {
+    /// What a rotation step has found out.
+    package var report: StepReport { sentReport ?? StepReport(parsing: text, isError: isError) }
+
+    package init(isError: Bool, text: String, log: String = "", report: StepReport? = nil) {
         self.isError = isError
         self.text = text
         self.log = log
+        sentReport = report
     }
 }
 

@@ -1,5 +1,6 @@
 import ByteCodec
 package import LMDB
+import RotationClient
 import Secrets
 package import State
 
@@ -122,11 +123,13 @@ extension Transition {
         switch (invocation.purpose, result) {
         case (.rotationStep(_, let secret, _, _), _):
             let timeoutMessage =
-                invocation.claim.map { "The runner '\($0.runnerName)' \(InvocationClaim.timeoutPhrase)" }
+                invocation.claim.map { "The runner '\($0.runnerName)' \(StepReport.timeoutPhrase)" }
                 ?? "No runner has fetched the step."
-            try handleStepResult(
-                of: secret, invocation.key, with: result ?? InvocationResult(isError: true, text: timeoutMessage),
-                in: &txn)
+            var timeout = InvocationResult(isError: true, text: timeoutMessage)
+            if mutation.level >= .v0_14 {
+                timeout.sentReport = StepReport(failedStage: invocation.claim == nil ? nil : .timeout)
+            }
+            try handleStepResult(of: secret, invocation.key, with: result ?? timeout, in: &txn)
         case (.directCall(_, isSynchronous: true), let result?):
             try add(
                 Invocation(
