@@ -22,6 +22,7 @@ extension RotationPlan.Login {
             notes.append(
                 "The user changes with each rotation, so the application must read it together with the password.")
         }
+        if alternates, !login.isRedshift { notes.append(secondUserNote) }
         if shape.form == .members {
             notes.append(
                 "Only one login of this secret can rotate. Importing or copying then skips the whole secret, and rolling "
@@ -35,5 +36,16 @@ extension RotationPlan.Login {
             "The search for copies of the password covered what you may read in this folder, and under this name in "
                 + "other environments." + (isTruncated ? " It stopped at its limit, so there may be more." : ""))
         return notes
+    }
+
+    /// What no grant short of an administrator's can make alike for the two users.
+    private var secondUserNote: String {
+        guard login.engine == .postgres else {
+            return
+                "Views, routines and triggers belong to the user who defined them, so the other user may be unable to "
+                + "dump or alter them. The check names those that exist."
+        }
+        return "While the _clone user is current, a session must run SET ROLE NONE before it can cancel the "
+            + "application's other queries, or see them in pg_stat_activity."
     }
 }

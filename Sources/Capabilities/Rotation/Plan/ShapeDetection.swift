@@ -106,9 +106,7 @@ struct ShapeDetection {
     /// Adds the members that are URLs with the login's user and password.
     private func addingURLs(of members: NamedValues, to shape: LoginShape) throws(LoginRefusal) -> LoginShape {
         var shape = shape
-        shape.sources.urls += try shape.staleMembers(of: value).filter { name in
-            !name.contains(",") && members[name].flatMap { try? DatabaseURL($0) }?.parts.user != nil
-        }
+        shape.sources.urls += shape.newURLs(in: members, of: try shape.read(value))
         return shape
     }
 
@@ -128,7 +126,8 @@ struct ShapeDetection {
             if isBare || user == nil { shape.user = user ?? input.user ?? earlier?.user }
             if isBare, shape.user == nil { shape.user = shape.engine?.defaultUser }
         } else {
-            try Self.requireAgreement(on: "engine", given: input.engine, written: parts.engine)
+            if parts.isEngineGuessed { shape.engine = input.engine ?? earlier?.engine }
+            try Self.requireAgreement(on: "engine", given: input.engine, written: shape.engine ?? parts.engine)
             try Self.requireAgreement(on: "user", given: input.user, written: parts.user)
         }
         try Self.requireAgreement(on: "database", given: given?.database, written: parts.database ?? given?.database)

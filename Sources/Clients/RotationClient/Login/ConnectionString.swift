@@ -15,7 +15,7 @@ package enum ConnectionString {
         let folded = text.lowercased
         func has(_ parts: String...) -> Bool { parts.contains { folded.contains(SecretBytes(utf8: $0)) } }
         let form: String
-        if has("@tcp(", "@unix(") {
+        if has("@tcp(", "@unix(") || URLScheme.text(of: text) == nil && isShortFormOfGo(folded) {
             form = "a connection string of Go's MySQL driver"
         } else if URLScheme.text(of: text) != nil {
             return nil
@@ -31,6 +31,30 @@ package enum ConnectionString {
             return nil
         }
         return LoginRefusal(.form, "The value is \(form).")
+    }
+
+    /// Matches all of `USER:PASSWORD@[NETWORK][(ADDRESS)]/DATABASE[?OPTIONS]`, since a password may have any one part.
+    private static func isShortFormOfGo(_ text: SecretBytes) -> Bool {
+        text.withUnsafeBytes { bytes in
+            func isName(_ byte: UInt8) -> Bool { byte.isASCIIAlphanumeric || byte.isAny(of: "_.-") }
+            guard bytes.drop(while: isName).first?.isAny(of: ":") == true, bytes.first.map(isName) == true,
+                let at = bytes.lastIndex(where: { $0.isAny(of: "@") })
+            else { return false }
+            var rest = bytes[(at + 1)...]
+            if let network = ["tcp4", "tcp6", "tcp", "unix"].first(where: { rest.starts(with: $0.utf8) }) {
+                rest = rest.dropFirst(network.count)
+            }
+            let hasAddress = rest.first?.isAny(of: "(") == true
+            if hasAddress {
+                rest = rest.dropFirst().drop { isName($0) || $0.isAny(of: ":[]") }
+                guard rest.popFirst()?.isAny(of: ")") == true else { return false }
+            }
+            guard rest.popFirst()?.isAny(of: "/") == true, hasAddress || rest.first.map(isName) == true else {
+                return false
+            }
+            rest = rest.drop(while: isName)
+            return rest.isEmpty || rest.first?.isAny(of: "?") == true && rest.contains { $0.isAny(of: "=") }
+        }
     }
 }
 

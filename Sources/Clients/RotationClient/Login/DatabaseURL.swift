@@ -30,9 +30,21 @@ package struct DatabaseURL: Sendable {
         else { throw LoginRefusal(.form, "The value is no URL.") }
         self.value = value
         scheme = try URLScheme(schemeText)
-        (parts.engine, parts.tls) = (scheme.engine, scheme.tls)
+        (parts.engine, parts.tls, parts.isForJava) = (scheme.engine, scheme.tls, scheme.isForJava)
         let start = separator + "//".count
         try parse(start..<start + url.count - schemeText.utf8.count - "://".count)
+        parts.isEngineGuessed = scheme.isEngineGuessed
+        if scheme.isEngineGuessed, parts.server?.port == LoginEngine.mysql.defaultPort { parts.engine = .mysql }
+    }
+
+    /// Returns the value with the new login of the URL that it follows. A pooler's suffix of its own user stays, and so
+    /// does a user that is not of the same pair. A URL without a password gets none.
+    package func following(user: String?, password: SecretBytes) -> SecretBytes {
+        let suffixed = user.flatMap { user in
+            parts.user.flatMap { LoginParts.poolerSuffix(of: $0, after: DatabaseLogin.otherUser(than: user)) }
+                .map { user + $0 }
+        }
+        return writing(user: suffixed, password: password)
     }
 
     /// Returns the value with another password, and with another user unless that is nil.

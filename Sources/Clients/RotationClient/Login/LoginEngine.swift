@@ -34,8 +34,8 @@ package enum LoginEngine: String, CaseIterable, Sendable {
 
     var schemes: [String] {
         switch self {
-        case .postgres: ["postgres", "postgresql", "postgis", "pgsql"]
-        case .mysql: ["mysql", "mysql2", "trilogy"]
+        case .postgres: ["postgres", "postgresql", "postgis", "pgsql", "psql"]
+        case .mysql: ["mysql", "mysql2", "mysqlgis", "trilogy"]
         case .mariadb: ["mariadb"]
         case .valkey: ["redis", "rediss", "valkey", "valkeys"]
         }

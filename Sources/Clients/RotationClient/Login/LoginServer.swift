@@ -37,6 +37,8 @@ package struct LoginServer: Equatable, Sendable, CustomStringConvertible {
 
     package var description: String { (host.contains(":") ? "[\(host)]" : host) + (port.map { ":\($0)" } ?? "") }
 
+    var isLocalhost: Bool { host.lowercased() == "localhost" }
+
     /// Whether both may be the same server. All usual names of the loopback address count as one.
     func mayBe(_ other: LoginServer, _ engine: LoginEngine) -> Bool {
         let hosts = [host.lowercased(), other.host.lowercased()]

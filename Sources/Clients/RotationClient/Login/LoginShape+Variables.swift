@@ -21,6 +21,7 @@ extension LoginShape {
         database = variables["LOGIN_DATABASE"]
         server = try value("LOGIN_SERVER", LoginServer.init)
         writtenServer = variables["LOGIN_WRITTEN_SERVER"]
+        addresses = variables["LOGIN_ADDRESSES"]?.split(separator: " ").map(String.init)
         tls = try value("LOGIN_TLS", TLSMode.init(rawValue:))
         administrator = variables[BuiltInFunction.administratorVariable]
         followers = try LoginFollowers(variables: variables)
@@ -28,7 +29,8 @@ extension LoginShape {
 
     /// The names of the variables that a set-up may have filled from a secret's value.
     package var variablesFromValues: [String] {
-        ["LOGIN_WRITTEN_SERVER"] + (siblings.isEmpty ? [] : ["LOGIN_USER", "LOGIN_DATABASE", "LOGIN_SERVER"])
+        ["LOGIN_WRITTEN_SERVER", "LOGIN_ADDRESSES"]
+            + (siblings.isEmpty ? [] : ["LOGIN_USER", "LOGIN_DATABASE", "LOGIN_SERVER"])
     }
 
     /// Empty for a plain JSON login.
@@ -38,7 +40,7 @@ extension LoginShape {
             Self.formVariable: form.rawValue, "LOGIN_SOURCES": sources == LoginSources() ? nil : sources.description,
             "LOGIN_ENGINE": engine?.rawValue, "LOGIN_USER": user, "LOGIN_DATABASE": database,
             "LOGIN_SERVER": server?.description, "LOGIN_WRITTEN_SERVER": writtenServer, "LOGIN_TLS": tls?.rawValue,
-            BuiltInFunction.administratorVariable: administrator,
+            "LOGIN_ADDRESSES": addresses?.joined(separator: " "), BuiltInFunction.administratorVariable: administrator,
         ].compactMapValues { $0 }.merging(followers?.variables ?? [:]) { $1 }
     }
 }

@@ -27,6 +27,9 @@ package struct LoginShape: Equatable, Sendable {
     /// The server to connect to. It holds only while the value, or its siblings, still have ``writtenServer``.
     package var server: LoginServer?
     package var writtenServer: String?
+    /// The login's server, and then the other addresses that the operator has confirmed to be the same database. Nil for
+    /// a plain JSON login and for a set-up of 0.13.0, whose URL members follow at any address.
+    package var addresses: [String]?
     /// Replaces the value's own mode.
     package var tls: TLSMode?
     /// The name of the administrator's secret. It replaces a JSON login's `masterarn`.
@@ -175,6 +178,15 @@ package struct LoginShape: Equatable, Sendable {
         }
     }
 
+    /// Returns the members that are URLs with the login's user and password, and that the sources do not know.
+    package func newURLs(in members: NamedValues, of login: DatabaseLogin) -> [String] {
+        // The function's variable separates names by commas.
+        members.names.filter {
+            !$0.contains(",") && !(sources.urls + sources.ignored).contains($0)
+                && url(named: $0, in: members, of: login) != nil
+        }
+    }
+
     // MARK: Writing
 
     /// The sources, with the fixed names of a JSON login.
@@ -214,21 +226,26 @@ package struct LoginShape: Equatable, Sendable {
         (old.user, old.password) = (credentials(in: value)?.user, credentials(in: value)?.password)
         var texts: [String: SecretBytes] = [:]
         if let name = writtenSources.names[.password] { texts[name] = password }
+        var urlNames = sources.urls
         if let user, user != old.user {
             for name in writtenSources.userNames where members[name]?.trimmed.unwipedString == old.user?.trimmed {
                 texts[name] = SecretBytes(utf8: user)
             }
+            if let login = try? read(value) {
+                urlNames += userURLs(in: members, of: login).filter { isSameDatabase($0.parts, as: login) }.map(\.name)
+            }
         }
-        for name in sources.urls {
-            guard
-                let text = url(named: name, in: members, of: DatabaseLogin(old))?.writing(
-                    user: user, password: password)
-            else {
-                continue
-            }
-            guard (try? DatabaseURL(text))?.parts.password?.hasSameBytes(as: password) == true else {
-                throw Self.unwritable
-            }
+        // An edit during a rotation can move a URL after the check.
+        let moved = addresses == nil ? [] : (try? membersAtOtherAddresses(in: value, alternates: false)) ?? []
+        for name in urlNames where !moved.contains(where: { $0.name == name }) {
+            guard let url = members[name].flatMap({ try? DatabaseURL($0) }),
+                url.parts.password == nil || url.parts.user != nil && url.parts.mayBe(DatabaseLogin(old))
+            else { continue }
+            let text =
+                url.parts.user == old.user
+                ? url.writing(user: user, password: password) : url.following(user: user, password: password)
+            guard let written = try? DatabaseURL(text).parts, written.password?.hasSameBytes(as: password) != false
+            else { throw Self.unwritable }
             texts[name] = text
         }
         guard case .object(let all) = object.json else { throw Self.notAnObject }

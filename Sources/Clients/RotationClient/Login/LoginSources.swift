@@ -28,7 +28,8 @@ package struct LoginSources: Equatable, Sendable {
     private static let partByteCountMax = 1_024
 
     package var names: [Part: String] = [:]
-    /// The members that repeat the user's name, as `DB_USER` may beside `DB_USERNAME`, and so change with it.
+    /// The members that repeat the user's name and so change with it: `DB_USER` beside `DB_USERNAME`, or a URL without
+    /// a password.
     package var userCopies: [String] = []
     /// The members that are URLs with this login's user and password, and so change with it.
     package var urls: [String] = []
@@ -42,7 +43,30 @@ package struct LoginSources: Equatable, Sendable {
         (includingUser ? userNames : []) + [names[.password]].compactMap { $0 } + urls
     }
 
+    /// Leaves a member out of the login. A password takes the members for its user along.
+    package mutating func ignore(_ member: String) {
+        guard !member.contains(",") else { return }
+        if member == names[.password] { (names, userCopies) = ([:], []) }
+        urls.removeAll { $0 == member }
+        userCopies.removeAll { $0 == member }
+        if !ignored.contains(member) { ignored.append(member) }
+    }
+
     var userNames: [String] { [names[.username]].compactMap { $0 } + userCopies }
+
+    /// The members that name the user or the address for the password, including a URL beside a host.
+    func namesBesidePassword(in members: NamedValues) -> [String] {
+        userNames + Part.address.suffixes.compactMap { suffix in prefix.flatMap { members.name(withKey: $0 + suffix) } }
+    }
+
+    /// Whether a member's name suggests a user of this login or of any database, as `DB_USER_READ` and `PGUSER` do.
+    func mayNameUser(_ name: String) -> Bool {
+        let key = NamedValues.key(of: name)
+        guard let range = Part.username.suffixes.lazy.compactMap({ key.firstRange(of: $0) }).first else { return false }
+        let start = String(key[..<range.lowerBound])
+        return !start.isEmpty && (Self.suggestsDatabase(start) || LoginEngine(mentionedIn: start) != nil)
+            || prefix.map { $0.isEmpty ? start.isEmpty : start.hasPrefix($0) } == true
+    }
 
     /// Returns a member that seems to belong to this login by its name, but that the sources do not know.
     func newMember(in members: NamedValues) -> String? {
@@ -144,22 +168,32 @@ extension LoginSources {
                 logins.append((sources, parts.map { DatabaseLogin($0) }))
             }
         }
-        for (name, value) in entries
-        where URLScheme.text(of: value.trimmed).flatMap(LoginEngine.init(mentionedIn:)) != nil {
+        for (name, value) in entries {
+            guard let scheme = URLScheme.text(of: value.trimmed),
+                scheme == URLScheme.ecto || LoginEngine(mentionedIn: scheme) != nil
+            else { continue }
             let parts = try? DatabaseURL(value).parts
             guard parts == nil || parts?.password != nil else { continue }
             let index = logins.firstIndex { $0.login.map { parts?.user != nil && parts?.mayBe($0) == true } == true }
             guard index != nil || logins.count < loginsMax else { continue }
             if index == nil { logins.append((LoginSources(), parts.map { DatabaseLogin($0) })) }
-            logins[index ?? logins.count - 1].sources.urls.append(name)
+            var (sources, login) = logins[index ?? logins.count - 1]
+            // The first URL names the server, and one whose user has no pooler's suffix leads to the database itself.
+            let isDirect = sources.names.isEmpty && parts?.user?.count ?? .max < login?.user?.count ?? 0
+            sources.urls.insert(name, at: isDirect ? 0 : sources.urls.count)
+            if isDirect { login = parts.map { DatabaseLogin($0) } }
+            logins[index ?? logins.count - 1] = (sources, login)
         }
         return logins.map(\.sources)
     }
 
     /// Whether the password's name alone suggests a database.
     var isNamedForDatabase: Bool {
-        guard let prefix else { return false }
-        return prefix.isEmpty || ["db", "database", "datasource", "sql", "rds"].contains(where: prefix.hasSuffix)
+        prefix.map { $0.isEmpty || Self.suggestsDatabase($0) } == true
+    }
+
+    private static func suggestsDatabase(_ prefix: String) -> Bool {
+        ["db", "database", "datasource", "sql", "rds"].contains(where: prefix.hasSuffix)
     }
 }
 
