@@ -1,5 +1,8 @@
 internal import API
+internal import AWSClient
+internal import AuditRecords
 internal import Crypto
+internal import JSON
 internal import NIOCore
 internal import Policies
 internal import RotationClient
@@ -17,11 +20,15 @@ enum PlanRotation: Operation {
 
     struct Input: InputStructure {
         let secretID: String
+        /// A function to use as it is, in place of a planned one.
+        let function: String?
+        /// Whether the caller will rotate although that ends copies. It holds only for an unchanged set-up.
+        let isForced: Bool
         let member: String?
         let administrator: String?
         /// `HOST[:PORT][/DATABASE]`.
-        let host: String?
-        let user: String?
+        var host: String?
+        var user: String?
         let engine: LoginEngine?
         let tls: TLSMode?
         let passwordSettings: [String: String]
@@ -29,6 +36,8 @@ enum PlanRotation: Operation {
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
+            function = members.optional("FunctionName", Shapes.rotationLambdaARN)
+            isForced = members.flag("Force")
             member = members.optional("Member", StringShape(1...512))
             administrator = members.optional("AdminSecretId", Shapes.secretID)
             host = members.optional("Host", StringShape(1...512))
@@ -48,31 +57,62 @@ enum PlanRotation: Operation {
         var hasOptions: Bool { describesLogin || administrator != nil || tls != nil || !passwordSettings.isEmpty }
     }
 
+    struct Output: OutputStructure {
+        /// Nil if the named function rotates no application's database login. No value has then been read.
+        let plan: RotationPlan?
+
+        func write(to json: inout JSONWriter) {
+            if let plan { plan.write(to: &json) } else { json.member("Status", RotationPlan.Status.unchanged.rawValue) }
+        }
+    }
+
     static func itemID(of input: Input) -> String? { input.secretID }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<RotationPlan> {
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         try call.whenCurrent().flatMap { call throws(APIError) in
             // The operation needs no permission of its own, but an explicit deny holds.
             let (check, action) = (try call.services.authorizer.check(.any, call), Action("conclave:\(name)"))
             if try check.isDenied(action) { try check.require(action) }
-            return .later(call.eventLoop.makeFutureWithTask { try await plan(input, call) })
+            return .later(call.eventLoop.makeFutureWithTask { Output(plan: try await plan(input, call)) })
         }
     }
 
-    private static func plan(_ input: Input, _ call: Call) async throws -> RotationPlan {
+    private static func plan(_ input: Input, _ call: Call) async throws -> RotationPlan? {
         var secrets = ReadableSecrets(call)
+        let named = try await secrets.perform { try loginFunction(named: input.function, $0) }
+        guard input.function == nil || named != nil else { return nil }
         let value = try await secrets.require(input.secretID)
         let arn = value.stored.arn
         guard arn.account == call.account else {
             throw APIError(.invalidRequest, "The secret belongs to another account. Set its rotation up there.")
         }
-        let situation = try await secrets.perform { try $0.read { try RotationSituation(of: arn, in: $0) } }
+        let situation = try await secrets.perform {
+            try $0.read { try RotationSituation(of: arn, named: named, hasOptions: input.hasOptions, in: $0) }
+        }
         let runners = try await call.services.state.component(RunnerRegistry.self).recentActivity(of: call.account)
         var planner = RotationPlanner(
             arn, value: value.bytes, input, situation: try situation.requireWritable(),
-            hasRunner: !runners.sightings.isEmpty, secrets: secrets)
-        return try await planner.plan()
+            hasRunner: !runners.sightings.isEmpty || !runners.isComplete, secrets: secrets)
+        let plan = try await planner.plan()
+        if input.isForced, plan.status == .unchanged, !plan.copies.isEmpty {
+            let detail = "forced; ends=" + plan.copies.joined(separator: ",")
+            try await call.eventLoop.submit { call.state.audit?.add { $0.add(.detail, detail) } }.get()
+        }
+        return plan
+    }
+
+    /// Returns nil unless `name` is a built-in function for applications' database logins.
+    private static func loginFunction(named name: String?, _ call: Call) throws(APIError) -> Reply<LambdaFunction?> {
+        guard let arn = name.flatMap({ FunctionARN($0, of: call.account, in: call.services.scope) }) else {
+            return .now(nil)
+        }
+        try call.services.authorizer.check(.function(arn), call).require(Action(Invoke.iamAction))
+        return try call.read { store in
+            try store.functions.function(arn).flatMap {
+                BuiltInFunction(handler: $0.content.handler)?.takesLoginShape == true ? $0 : nil
+            }
+        }
     }
 }

@@ -7,9 +7,9 @@ internal import Secrets
 /// The output of ``PlanRotation``.
 struct RotationPlan: OutputStructure {
     enum Status: String {
-        /// ``RotationPlan/function`` must be registered and checked, and the secret switched to it.
+        /// The login must be confirmed, checked and bound, with ``RotationPlan/function`` if there is a new one.
         case ready
-        /// The secret's present function stays.
+        /// The secret's function and its bound login stay.
         case unchanged
         case refused
         /// The value is no database login.
@@ -24,6 +24,21 @@ struct RotationPlan: OutputStructure {
 
         var alternates: Bool { administrator != nil && login.engine != .valkey }
         var takesAdministrator: Bool { shape.canChangeUser || login.engine == .valkey }
+    }
+
+    /// A difference from the confirmed login that no option has named. A writer of the secret may have chosen it, so
+    /// only a person who reads the plan can confirm it.
+    enum UnnamedChange {
+        case server, user, tls, administrator
+
+        var member: StaticString {
+            switch self {
+            case .server: "ServerMoved"
+            case .user: "UserChanged"
+            case .tls: "TlsWeakened"
+            case .administrator: "AdministratorChanged"
+            }
+        }
     }
 
     struct Function: Sendable {
@@ -41,8 +56,11 @@ struct RotationPlan: OutputStructure {
     /// Sentences that name no flag and no field.
     var notes: [String] = []
     var hasRunner = false
-    /// Whether only an edit of a sibling has led a bare password to another server than the confirmed one.
-    var hasServerMoved = false
+    /// The input of BindLogin; nil until every node can store it.
+    var binding: BoundLogin?
+    /// The confirmed login, if the planned one differs from it.
+    var formerLogin: BoundLogin?
+    var unnamedChanges: [UnnamedChange] = []
     var function: Function?
     var replacedFunction: String?
 
@@ -60,7 +78,9 @@ struct RotationPlan: OutputStructure {
         json.array("Copies", copies) { $0.string($1.printable) }
         json.array("Notes", notes) { $0.string($1.printable) }
         json.member("HasRunner", hasRunner)
-        if hasServerMoved { json.member("ServerMoved", true) }
+        if let binding { json.object("Binding", binding.write) }
+        if let formerLogin { json.object("FormerLogin", formerLogin.write) }
+        for change in unnamedChanges { json.member(change.member, true) }
         if let function {
             json.object("Function") { json in
                 json.member("Name", function.name)

@@ -15,7 +15,8 @@ extension RotationPlanner {
     mutating func findAdministrator(for login: DatabaseLogin, of shape: inout LoginShape) async throws
         -> String?
     {
-        guard let id = input.administrator ?? shape.administrator ?? masterARN(of: login) else { return nil }
+        let named = situation.keepsFunction ? nil : input.administrator
+        guard let id = named ?? shape.administrator ?? masterARN(of: login) else { return nil }
         guard shape.canChangeUser || login.engine == .valkey else {
             throw LoginRefusal(
                 .administrator,
@@ -23,7 +24,9 @@ extension RotationPlanner {
                     + "one secret instead: as a database URL, or as a JSON object with both variables.")
         }
         // An unchanged set-up needs no right to the administrator's secret.
-        if input.administrator == nil, present?.isUsable == true, present?.shape == shape, !input.hasOptions {
+        if let present, present.isUsable, present.shape == shape, !input.hasOptions, !situation.isSwitching,
+            present.kind.map({ isConfirmed(login, shape, $0) }) == true
+        {
             return id
         }
         guard let found = try await secrets.find(id) else {
@@ -35,7 +38,7 @@ extension RotationPlanner {
         let arn = found.stored.arn
         let foundName = arn.account == result.arn.account ? arn.name.rawValue : "\(arn)"
         try Self.check(administrator: found.bytes, named: foundName, for: login)
-        if input.administrator != nil { shape.administrator = foundName }
+        if named != nil { shape.administrator = foundName }
         return foundName
     }
 

@@ -7,7 +7,11 @@ internal import State
 /// Makes the plan for one secret. It reads as few other secrets as it can, since each read counts as an access.
 struct RotationPlanner {
     let value: SecretBytes
-    let input: PlanRotation.Input
+    let given: PlanRotation.Input
+    /// ``given``, without a host or user that only confirms the value's own.
+    var input: PlanRotation.Input
+    /// The present shape, without the settings that belonged to a former server.
+    var earlier: LoginShape?
     let situation: RotationSituation
     var secrets: ReadableSecrets
     var result: RotationPlan
@@ -15,7 +19,7 @@ struct RotationPlanner {
     var name: String { result.arn.name.rawValue }
     var present: PresentFunction? { situation.function }
     var detection: ShapeDetection {
-        ShapeDetection(name: name, value: value, input: input, earlier: present?.shape)
+        ShapeDetection(name: name, value: value, input: input, earlier: earlier)
     }
 
     init(
@@ -23,7 +27,9 @@ struct RotationPlanner {
         hasRunner: Bool, secrets: ReadableSecrets
     ) {
         self.value = value
+        given = input
         self.input = input
+        earlier = situation.function?.shape
         self.situation = situation
         self.secrets = secrets
         result = RotationPlan(arn: arn)
@@ -36,47 +42,43 @@ struct RotationPlanner {
     }
 
     private mutating func decide() async throws -> RotationPlan.Status {
-        if let present, !present.isUsable || present.shape == nil, !input.hasOptions { return .unchanged }
+        if let present, !present.isUsable || present.shape == nil, !input.hasOptions || situation.keepsFunction {
+            return .unchanged
+        }
         // The present shape repeats the values of its siblings, and a plan would show them.
         if let siblings = present?.shape?.siblings, detection.mayBeBarePassword,
             let sibling = try await secrets.firstUnreadable(of: siblings)
         {
-            guard input.hasOptions else { return .unchanged }
+            guard input.hasOptions || situation.isSwitching else { return .unchanged }
             throw LoginRefusal(
                 .form,
                 "You may not read \(sibling), which is part of the login. Ask for that right to change the set-up.")
         }
         guard var shape = try await findShape() else { return .noLogin }
-        shape.tls = input.tls ?? shape.tls
-        shape.administrator = present?.shape?.administrator
         let login = try shape.read(value)
         guard let engine = login.engine else { throw LoginRefusal.otherEngine }
         result.login = RotationPlan.Login(
             shape: shape, login: login, administrator: shape.administrator ?? masterARN(of: login))
         let administrator = try await findAdministrator(for: login, of: &shape)
+        let kind = kind(for: engine, hasAdministrator: administrator != nil)
+        try compareWithConfirmedLogin(login, shape, kind)
         let planned = RotationPlan.Login(shape: shape, login: login, administrator: administrator)
         result.login = planned
-        let kind = engine.function(hasAdministrator: administrator != nil)
         let settings = (present?.settings ?? [:]).merging(input.passwordSettings) { $1 }.filter { !$0.value.isEmpty }
         try await findCopies(of: login, &shape)
-        if let present, present.isUsable, present.kind == kind, present.shape == shape, present.settings == settings,
-            try shape.variables.isEmpty || shape.staleMembers(of: value).isEmpty
-        {
-            return .unchanged
-        }
+        let keepsFunction =
+            try situation.keepsFunction
+            || present?.isUsable == true && present?.kind == kind && present?.shape == shape
+                && present?.settings == settings && (shape.variables.isEmpty || shape.staleMembers(of: value).isEmpty)
+        if keepsFunction, !situation.isSwitching, result.formerLogin == nil { return .unchanged }
         result.notes = planned.notes(for: name, isTruncated: secrets.isTruncated)
-        if shape.form == .password, input.host == nil, let confirmed = present?.shape?.server, confirmed != shape.server
-        {
-            result.hasServerMoved = true
-            result.notes.insert(
-                "The server was \(confirmed) until now. The check sends the password to the new one.", at: 0)
-        }
         if let present, present.kind?.takesLoginShape != true {
             result.notes.append("This replaces the function \(present.name).")
         }
         guard result.copies.isEmpty || input.allowsCopies else {
             throw LoginRefusal(.copies, "The password has copies, which a rotation would leave stale.")
         }
+        if keepsFunction { return .ready }
         let function = newFunction(
             kind, shape.variables.merging(settings) { $1 }, reading: shape.siblings + [administrator].compactMap { $0 })
         try checkCanSwitch(to: function, shape)
@@ -90,6 +92,10 @@ struct RotationPlanner {
     }
 
     // MARK: The function
+
+    private func kind(for engine: LoginEngine, hasAdministrator: Bool) -> BuiltInFunction {
+        (situation.keepsFunction ? present?.kind : nil) ?? engine.function(hasAdministrator: hasAdministrator)
+    }
 
     private func newFunction(_ kind: BuiltInFunction, _ variables: [String: String], reading: [String])
         -> RotationPlan.Function

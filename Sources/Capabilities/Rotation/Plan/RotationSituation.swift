@@ -7,27 +7,43 @@ internal import State
 
 /// What a plan needs to know of the secret's present rotation.
 struct RotationSituation: Sendable {
+    /// The function that the caller has named, or else the secret's own.
     private(set) var function: PresentFunction?
+    /// Whether the plan must take ``function`` as it is, since the caller has named it or its variables are encrypted.
+    private(set) var keepsFunction = false
+    /// Whether the caller has named another function than the secret's own.
+    private(set) var isSwitching = false
+    let boundLogin: BoundLogin?
+    /// False until every node can store a binding.
+    let canBind: Bool
     /// Whether a rotation has written a password that is not current yet.
     let hasPendingPassword: Bool
     private let refusal: StoreFailure?
 
-    init(of arn: SecretARN, in store: StateStore) throws {
+    init(of arn: SecretARN, named: LambdaFunction?, hasOptions: Bool, in store: StateStore) throws {
         let address = SecretAddress(key: arn.secretKey, suffix: arn.suffix)
         let record = try store.secrets.record(at: address)
         let rotation = try record.map { try store.rotations.report(of: $0).rotation }
         hasPendingPassword = rotation?.run?.isTest != true && record?.unfinishedVersion != nil
         refusal = record == nil ? .secretNotFound : record?.readOnlyRefusal
-        guard let source = rotation?.functionSource else { return }
-        let own =
-            source.region == store.scope.region
-            ? try store.functions.function(FunctionARN(source.key, in: store.scope)) : nil
-        let content =
-            try own?.content ?? store.environment.read { try store.functions.functionCopy(source, in: $0)?.content }
-        let userCount = try store.withIndex(RotationFunctionGroup.self) { index, _ in
-            index.entries[RotationFunctionGroup(source: source, isDormant: false)]?.count ?? 0
+        boundLogin = rotation?.settings?.boundLogin
+        canBind = try store.level() >= .v0_14
+        let source = rotation?.functionSource
+        let own = try source.flatMap {
+            $0.region == store.scope.region ? try store.functions.function(FunctionARN($0.key, in: store.scope)) : nil
         }
-        function = content.map { PresentFunction($0, isUsable: own != nil, isShared: userCount > 1) }
+        if let kept = named ?? own.flatMap({ $0.content.environmentKey != nil && !hasOptions ? $0 : nil }) {
+            function = try PresentFunction(keeping: kept, in: store)
+            keepsFunction = true
+            isSwitching = kept.arn.key != own?.arn.key
+        } else if let source {
+            let content =
+                try own?.content ?? store.environment.read { try store.functions.functionCopy(source, in: $0)?.content }
+            let userCount = try store.withIndex(RotationFunctionGroup.self) { index, _ in
+                index.entries[RotationFunctionGroup(source: source, isDormant: false)]?.count ?? 0
+            }
+            function = content.map { PresentFunction($0, isUsable: own != nil, isShared: userCount > 1) }
+        }
     }
 
     /// - Throws: For a replica.
@@ -47,8 +63,8 @@ struct PresentFunction: Sendable {
 
     let name: String
     let kind: BuiltInFunction?
-    /// Nil unless it rotates an application's login, and its variables are not under a KMS key.
-    let shape: LoginShape?
+    /// Nil unless it rotates an application's login. Variables under a KMS key are never copied to a new function.
+    private(set) var shape: LoginShape?
     let settings: [String: String]
     /// False for another region's function.
     let isUsable: Bool
@@ -63,5 +79,11 @@ struct PresentFunction: Sendable {
         settings = content.environment.filter { isReadable && Self.settingNames.contains($0.key) }
         self.isUsable = isUsable
         self.isShared = isShared
+    }
+
+    init(keeping function: LambdaFunction, in store: StateStore) throws {
+        self.init(function.content, isUsable: true, isShared: true)
+        guard kind?.takesLoginShape == true, let key = function.content.environmentKey else { return }
+        shape = try key.variables(of: function.arn, in: store).flatMap { try? LoginShape(variables: $0) }
     }
 }

@@ -10,50 +10,49 @@ internal import SecretReader
 /// Checks a database login before a function first rotates it, so that a wrong setting leaves no failing rotation behind.
 struct FirstRotationCheck {
     enum Outcome: Equatable {
-        case passed
-        case failed(cause: String, kind: BuiltInFunction)
-        /// The function rotates no database login.
+        case passed(notes: [String])
+        case failed(cause: String, isUnreachable: Bool)
+        /// The function rotates no database login, or a personal one that the caller cannot check.
         case notNeeded
-        case skipped(reason: String)
+        case impossible(reason: String)
         /// Another caller's test or rotation has ended this check.
         case displaced
         /// No runner has answered in time.
         case timedOut
     }
 
-    /// Marks the only failed check that does not predict a failed rotation. `conclave-database` writes it.
-    private static let repairablePhrase = "a rotation repairs"
-    private static let displacedDetail = "Another call has ended the test."
-
     let secret: SecretMetadata
     let client: APIClient
     /// See ``RotationSetup/functionClient``.
     let functionClient: APIClient
 
-    func run(function: String, until deadline: ContinuousClock.Instant) async throws -> Outcome {
-        let handler = try await functionClient.configuration(ofFunction: function)?.json?["Handler"]?.text
-        guard let kind = handler.flatMap(BuiltInFunction.init(handler:)),
-            kind != .generated, kind != .url
-        else { return .notNeeded }
+    /// - Parameter plan: Nil unless the function rotates an application's login, whose check is never left out.
+    func run(function: String, plan: PlanView?, until deadline: ContinuousClock.Instant) async throws -> Outcome {
+        if plan == nil {
+            let handler = try await functionClient.configuration(ofFunction: function)?.json?["Handler"]?.text
+            guard handler.flatMap(BuiltInFunction.init(handler:))?.isPersonal == true else { return .notNeeded }
+        }
         for action in ["conclave:TestRotation", "conclave:DescribeRotation"]
         where try await client.lacksPermission(action, on: secret.arn) {
-            return .skipped(reason: ", since that needs \(action).")
+            return plan == nil ? .notNeeded : .impossible(reason: " without the right \(action).")
         }
         let test: RotationTest
         do {
             test = try await RotationTest(of: secret.arn, function: function, client: client)
         } catch let refusal as ClientFailure where refusal.code != nil && !refusal.isRetryable {
-            // RotateSecret may still succeed: for example, it finishes a version that was staged by hand.
-            return .skipped(reason: ": \(refusal)")
+            return plan == nil ? .notNeeded : .impossible(reason: ": \(refusal)")
         }
         let progress = ProgressLine("Checking the login")
         defer { progress.end() }
         guard let status = try await test.wait(until: deadline) else { return .timedOut }
-        let event = test.lastEvent(in: status)
-        let detail = event?["Detail"]?.text ?? "the check has no result"
-        if detail == Self.displacedDetail { return .displaced }
-        return event?["Kind"]?.text == "testSucceeded" || detail.contains(Self.repairablePhrase)
-            ? .passed : .failed(cause: detail.asOneLine, kind: kind)
+        guard let event = test.lastEvent(in: status) else {
+            return .failed(cause: "the check has no result", isUnreachable: false)
+        }
+        let report = StepReport(event: event)
+        if report.failedStage == .displaced { return .displaced }
+        return event["Kind"]?.text == "testSucceeded" || report.refusal == .repairable
+            ? .passed(notes: report.notes.others.map(\.asOneLine))
+            : .failed(cause: event["Detail"]?.text?.asOneLine ?? "", isUnreachable: report.failedStage == .network)
     }
 }
 

@@ -16,15 +16,28 @@ struct PlanView {
     let json: JSONValue
 
     var status: String { json["Status"]?.text ?? "" }
+    var isRefused: Bool { status == "refused" }
+    var isJSONLogin: Bool { json["Login"]?["Shape"]?.text == LoginShape.Form.json.rawValue }
     var copies: [String] { texts("Copies", in: json) }
     var replacedFunction: String? { json["ReplacedFunction"]?.text }
     var hasRunner: Bool { isSet("HasRunner", in: json) }
-    /// The new server of a bare password, if only an edit of a sibling has led there.
-    var movedServer: String? { json["ServerMoved"] == nil ? nil : json["Login"]?["Server"]?.text }
+    /// Nil if the cluster cannot store a binding yet.
+    var binding: BoundLogin? { json["Binding"].flatMap { BoundLogin($0) } }
+
+    /// The options that name the changes of the login which `--yes` alone does not confirm.
+    var missingOptions: [String] {
+        [
+            ("ServerMoved", "--host", "Server"), ("UserChanged", "--user", "User"), ("TlsWeakened", "--tls", "Tls"),
+            ("AdministratorChanged", "--admin", "Administrator"),
+        ].compactMap { change, option, part in
+            let value = json["Binding"]?[part]?.text ?? json["Login"]?[part]?.text ?? ""
+            return isSet(change, in: json) ? "\(option) \(value.asOneLine.shellQuoted)" : nil
+        }
+    }
 
     var name: String { json["Name"]?.text ?? "" }
 
-    /// Nil unless the plan is ready.
+    /// The function to register, if any.
     var function: NewFunction? {
         guard let planned = json["Function"], let functionName = planned["Name"]?.text, let kind = planned["Kind"]?.text
         else { return nil }
@@ -56,6 +69,7 @@ struct PlanView {
         return [
             ("Server", [Self.server(of: login)]),
             ("User", [Self.user(of: login)]),
+            ("Before", json["FormerLogin"].map { [Self.server(of: $0), "user \(Self.user(of: $0))"] } ?? []),
             ("Changes", ["\(changed) in \(texts("Changes", in: login).joined(separator: ", "))"]),
             ("Logins", outage(of: login)),
             ("Stale", copies),

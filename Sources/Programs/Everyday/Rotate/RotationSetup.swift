@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import AgentConfig
+internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
 internal import Encodings
@@ -8,7 +9,7 @@ internal import JSON
 internal import RotationClient
 internal import SecretReader
 
-/// Gives a secret its rotation function: plans, asks, registers the function, and checks the login with it.
+/// Gives a secret its rotation function: plans, asks, registers the function, checks the login, and binds it.
 struct RotationSetup {
     struct Function {
         let arn: String
@@ -18,6 +19,9 @@ struct RotationSetup {
         var plan: PlanView?
     }
 
+    /// A runner that has just started, or whose node has, asks for work within this many seconds.
+    private static let runnerWaitSeconds = 3
+    private static let runnerAdvice = "Start 'conclave function runner' with a key of this account."
     private static let personalLoginAdvice =
         "For a personal login, add --every 1d, and --function with a function of the kind postgresql-personal-user or "
         + "mysql-personal-user; see 'conclave function create --help'."
@@ -29,6 +33,7 @@ struct RotationSetup {
     private let member: String?
     private let options: LoginOptions
     private let confirmation: Confirmation<PlainConsent>
+    private let isForced: Bool
     private let format: OutputFormat
     private var secret: SingleSecretClient
 
@@ -39,7 +44,7 @@ struct RotationSetup {
     /// - Parameter answeringRegion: Set if that region answers for the secret in place of the client's own.
     init(
         _ metadata: SecretMetadata, member: String?, _ options: LoginOptions,
-        _ confirmation: Confirmation<PlainConsent>,
+        _ confirmation: Confirmation<PlainConsent>, isForced: Bool,
         format: OutputFormat, client: SingleSecretClient, answeringRegion: String?
     ) {
         functionClient = answeringRegion.map(client.client.signing(for:)) ?? client.client
@@ -47,6 +52,7 @@ struct RotationSetup {
         self.member = member
         self.options = options
         self.confirmation = confirmation
+        self.isForced = isForced
         self.format = format
         secret = client
     }
@@ -56,116 +62,114 @@ struct RotationSetup {
     /// Returns nil to keep the secret's function, to let RotateSecret explain why the secret cannot be rotated, and for
     /// a dry run.
     mutating func chooseFunction(named name: String?) async throws -> Function? {
-        if let name {
-            guard !name.hasPrefix("arn:"), let arn = ARN(metadata.arn) else { return Function(arn: name) }
-            let region = functionClient.settings.region
-            return Function(arn: "arn:\(arn.partition):lambda:\(region):\(arn.account):function:\(name)")
+        let named = name.map { Function(arn: functionARN(of: $0)) }
+        guard !metadata.isDeleted, !metadata.isReplica else { return named }
+        guard let plan = try await findPlan(named: named?.arn),
+            plan.json["Login"] != nil || named == nil || plan.isRefused
+        else {
+            guard named == nil || !hasOptions else {
+                throw ValidationError("the set-up options need a built-in database function, or no --function")
+            }
+            return named
         }
-        guard !metadata.isDeleted, !metadata.isReplica else { return nil }
-        guard !hasOptions else { return try await follow(try await requirePlan()) }
-        guard let presentFunction else { return try await chooseFirstFunction() }
-        // A plan reads the value, so a plain rotation makes none unless its function has a shape to keep up with, or is gone.
-        if !confirmation.hasConsentFlag, !confirmation.isDryRun {
-            let answer = try await functionClient.configuration(ofFunction: presentFunction)
-            guard
-                answer?.status == 404 || answer?.json.map(FunctionView.init)?.variables[LoginShape.formVariable] != nil
-            else { return nil }
-        }
-        guard try await !client.lacksPermission("secretsmanager:GetSecretValue", on: metadata.arn),
-            let plan = try? await requirePlan(), plan.status != "noLogin"
-        else { return nil }
-        return try await follow(plan)
-    }
-
-    private mutating func chooseFirstFunction() async throws -> Function? {
-        let login = try await secret.read(ValueReference(id: secret.id))
-        let engine = (try? login.member("engine").unwipedString).flatMap(LoginEngine.init(name:))
-        let mayBePersonal = (try? login.member("username")) != nil && (try? login.member("password")) == nil
-        if mayBePersonal, let engine, engine != .valkey {
-            throw CommandFailure(
-                "'\(metadata.name)' has no 'password'. For an application's login, add the current one with "
-                    + "'conclave secret edit \(metadata.name)\(ConnectionFlags().suffix)'.\n\(Self.personalLoginAdvice)"
-            )
-        }
-        guard let engine else { return try await follow(try await requirePlan(), mayBePersonal: mayBePersonal) }
-        return try await registerForJSONLogin(engine, administrator: try? login.member("masterarn").unwipedString)
-    }
-
-    private func requirePlan(allowsCopies: Bool = false) async throws -> PlanView {
-        let answer = try await client.call("PlanRotation", of: "Conclave", isIdempotent: true) { json in
-            json.member("SecretId", metadata.arn)
-            json.member("Member", ifPresent: member)
-            options.write(to: &json)
-            json.member("AllowCopies", allowsCopies || options.allowCopies)
-        }
-        return PlanView(json: try answer.successBody())
-    }
-
-    private func follow(_ plan: PlanView, mayBePersonal: Bool = false) async throws -> Function? {
-        let name = metadata.name
-        let personalAdvice = mayBePersonal ? "\n" + Self.personalLoginAdvice : ""
         switch plan.status {
         case "unchanged":
             if confirmation.isDryRun, let text = plan.text { FileHandles.printToStandardError(text) }
-            return nil
+            try refuseToEnd(plan.copies)
+            return named
         case "noLogin":
-            throw CommandFailure(
-                "'\(name)' has no rotation function, and is no database login. Give --function. For a random value that no "
-                    + "other system must be told, make one with 'conclave function create NAME --kind generated --secret \(name)\(ConnectionFlags().suffix)'"
-                    + personalAdvice)
-        default:
-            guard let function = plan.function, let text = plan.text else {
-                throw CommandFailure("\(name) is not rotated. \(plan.refusal)\(personalAdvice)")
-            }
-            FileHandles.printToStandardError(text)
-            if !plan.hasRunner {
-                FileHandles.printToStandardError(
-                    "Warning: no runner has been seen lately, and the check of the login needs one.")
-            }
-            // A script confirms whatever it is shown, and anybody who may write the sibling chooses that.
-            if let server = plan.movedServer, confirmation.isConfirmed {
-                throw CommandFailure(
-                    "\(name) is not rotated, since its server has changed, and --yes does not confirm that. If the new one is "
-                        + "right, add --host \(server.shellQuoted)")
-            }
-            guard try confirmation.confirm(typing: "rotate", format, condition: "To check the login and rotate it")
-            else { return nil }
-            return Function(arn: try await register(function).arn, registration: function, plan: plan)
+            guard presentFunction == nil || hasOptions else { return nil }
+            throw CommandFailure(try await noLoginAdvice())
+        case "ready": return try await confirmAndRegister(plan, existing: named?.arn)
+        default: throw CommandFailure("\(metadata.name) is not rotated. \(plan.refusal)")
         }
     }
 
-    /// A JSON login asks nothing, and needs no right to read the administrator's secret. So its plan only informs,
-    /// and adds the members that must follow the password.
-    private func registerForJSONLogin(_ engine: LoginEngine, administrator id: String?) async throws -> Function? {
-        var administrator: String?
-        if let id {
-            // The secret's writer chose this text, so it enters the role's policy only as the name of a real secret.
-            let answer = try await client.call("DescribeSecret") { $0.member("SecretId", id) }
-            guard answer.status == 200, let found = answer.json.map(SecretMetadata.init) else {
-                throw CommandFailure(
-                    "the 'masterarn' of '\(metadata.name)' must name the administrator's secret: "
-                        + (answer.code ?? answer.refusal))
+    private func functionARN(of name: String) -> String {
+        guard !name.hasPrefix("arn:"), let arn = ARN(metadata.arn) else { return name }
+        return "arn:\(arn.partition):lambda:\(functionClient.settings.region):\(arn.account):function:\(name)"
+    }
+
+    /// A plan reads the value. So there is none for a function that rotates no application's login, nor for a plain
+    /// rotation by somebody who may not read. The runner then still compares the login with its binding.
+    private func findPlan(named: String?) async throws -> PlanView? {
+        guard let function = named ?? (hasOptions ? nil : presentFunction) else { return try await requirePlan() }
+        let answer = try await functionClient.configuration(ofFunction: function)
+        let handler = answer?.json?["Handler"]?.text
+        if let handler, BuiltInFunction(handler: handler)?.takesLoginShape != true { return nil }
+        guard function == presentFunction, !hasOptions else {
+            return answer?.status == 404 ? nil : try await requirePlan(function: function)
+        }
+        guard try await !client.lacksPermission("secretsmanager:GetSecretValue", on: metadata.arn) else { return nil }
+        do {
+            return try await requirePlan(function: answer == nil ? function : named)
+        } catch let error as ClientFailure where error.code != nil && !error.isRetryable {
+            // For example, the value's KMS key is closed to the caller. RotateSecret has its own conditions.
+            return nil
+        }
+    }
+
+    private func requirePlan(function: String? = nil) async throws -> PlanView {
+        var secondsLeft = Self.runnerWaitSeconds
+        while true {
+            let answer = try await client.call("PlanRotation", of: "Conclave", isIdempotent: true) { json in
+                json.member("SecretId", metadata.arn)
+                json.member("FunctionName", ifPresent: function)
+                json.member("Force", isForced)
+                json.member("Member", ifPresent: member)
+                options.write(to: &json)
+                json.member("AllowCopies", options.allowCopies)
             }
-            administrator = id.hasPrefix("arn:") ? found.arn : found.name
+            let plan = PlanView(json: try answer.successBody())
+            guard plan.status == "ready", !plan.hasRunner, !confirmation.isDryRun, secondsLeft > 0 else { return plan }
+            secondsLeft -= 1
+            try await Task.sleep(for: .seconds(1))
         }
-        let plan = try? await requirePlan(allowsCopies: true)
-        if let text = plan?.text { FileHandles.printToStandardError(text) }
-        if let copies = plan?.copies, !copies.isEmpty {
-            FileHandles.printToStandardError(
-                "Warning: these have the password too, and go stale: \(copies.joined(separator: ", ")).")
+    }
+
+    private func refuseToEnd(_ copies: [String]) throws {
+        guard !copies.isEmpty else { return }
+        let list = copies.map { "\n  " + $0 }.joined()
+        guard isForced else {
+            throw CommandFailure(
+                "\(metadata.name) is not rotated, since these copies of its login would stop working:\(list)\n"
+                    + "Give each a database user of its own, delete it, or rule it out with --not-a-copy NAME. After a "
+                    + "leak, --force rotates at once.")
         }
-        guard !confirmation.isDryRun else { return nil }
-        let function =
-            plan?.function.flatMap { $0.variables.isEmpty ? nil : $0 }
-            ?? NewFunction(
-                name: NewFunction.generatedName(for: metadata.name, arn: metadata.arn),
-                handler: engine.function(hasAdministrator: id != nil).handler, rotating: [metadata.name],
-                reading: administrator.map { [$0] } ?? [])
-        let view = try await register(function)
-        FileHandles.printToStandardError(
-            "Registered the function \(view.name) (\(view.kind))"
-                + (administrator.map { ", which may read \($0)." } ?? "."))
-        return Function(arn: view.arn, registration: function)
+        FileHandles.printToStandardError("These copies of the login do not get the new password:\(list)")
+    }
+
+    private mutating func noLoginAdvice() async throws -> String {
+        let (name, suffix) = (metadata.name, ConnectionFlags().suffix)
+        let value = try await secret.read(ValueReference(id: secret.id))
+        let mayBePersonal = (try? value.member("username")) != nil && (try? value.member("password")) == nil
+        guard !mayBePersonal else {
+            return "'\(name)' has no 'password'. For an application's login, add the current one with "
+                + "'conclave secret edit \(name)\(suffix)'.\n\(Self.personalLoginAdvice)"
+        }
+        return
+            "'\(name)' has no rotation function, and is no database login. Give --function. For a random value that no "
+            + "other system must be told, make one with 'conclave function create NAME --kind generated --secret \(name)\(suffix)'"
+    }
+
+    private func confirmAndRegister(_ plan: PlanView, existing: String?) async throws -> Function? {
+        if let text = plan.text { FileHandles.printToStandardError(text) }
+        // A script confirms whatever it is shown, and any writer of the secret chooses that.
+        guard plan.missingOptions.isEmpty || !confirmation.isConfirmed else {
+            throw CommandFailure(
+                "\(metadata.name) is not rotated, since its login has changed, and --yes does not confirm that. If the "
+                    + "new login is right, add \(plan.missingOptions.joined(separator: " "))")
+        }
+        guard plan.hasRunner || confirmation.isDryRun else {
+            throw CommandFailure(
+                "\(metadata.name) is not rotated, since there is no runner to check its login. \(Self.runnerAdvice)")
+        }
+        guard try confirmation.confirm(typing: "rotate", format, condition: "To check the login and rotate it")
+        else { return nil }
+        guard existing == nil, let function = plan.function else {
+            return (existing ?? presentFunction).map { Function(arn: $0, plan: plan) }
+        }
+        return Function(arn: try await register(function).arn, registration: function, plan: plan)
     }
 
     private func register(_ function: NewFunction) async throws -> FunctionView {
@@ -182,53 +186,61 @@ struct RotationSetup {
 
     // MARK: Checking and switching
 
-    /// - Throws: If the check has failed. A function that this command has registered is then removed.
-    func checkLogin(with function: Function, _ timeoutSeconds: Int) async throws -> FirstRotationCheck.Outcome {
-        guard presentFunction == nil || function.plan != nil else { return .notNeeded }
+    /// - Throws: If the check or the binding fails. A function that this command has registered is then removed.
+    func checkAndBind(_ function: Function, _ timeoutSeconds: Int) async throws {
+        guard presentFunction == nil || function.plan != nil else { return }
         let outcome = try await FirstRotationCheck(secret: metadata, client: client, functionClient: functionClient)
-            .run(
-                function: function.arn, until: .now + .seconds(timeoutSeconds))
+            .run(function: function.arn, plan: function.plan, until: .now + .seconds(timeoutSeconds))
         var hint = ""
         let cause: String
         switch outcome {
-        case .failed(let detail, let kind):
+        case .passed(let notes):
+            for note in notes { FileHandles.printToStandardError("Note: \(note).") }
+            guard let refusal = try await bind(function) else { return }
+            cause = "its login could not be bound: \(refusal)"
+        case .failed(let detail, let isUnreachable):
             cause = "the check of its login failed: \(detail)"
-            if kind.isPersonal {
+            if function.plan == nil {
                 hint =
                     " The secret gives only the user's name. The function gives the role and the administrator's secret, which "
                     + "names the server; 'conclave with aws lambda update-function-configuration' changes its variables."
-            } else if function.plan == nil {
-                hint = " 'conclave secret edit \(metadata.name)\(ConnectionFlags().suffix)' changes the login."
-            } else if detail.hasPrefix("DatabaseError: Network failed") {
+            } else if isUnreachable, function.registration != nil, function.plan?.isJSONLogin == false {
                 hint = " If runners reach the server at another address, add --host HOST:PORT."
+            } else {
+                hint = " 'conclave secret edit \(metadata.name)\(ConnectionFlags().suffix)' changes the login."
             }
-        case .skipped(let reason) where function.plan != nil: cause = "its login is not checked\(reason)"
-        case .timedOut where function.plan != nil:
-            cause = "no runner has checked its login. Start 'conclave function runner' with a key of this account."
-        case .skipped(let reason):
-            FileHandles.printToStandardError("Warning: the login is not checked first\(reason)")
-            return outcome
+        case .impossible(let reason): cause = "its login cannot be checked\(reason)"
+        case .timedOut: cause = "no runner has checked its login. \(Self.runnerAdvice)"
         case .displaced:
             throw CommandFailure(
                 "\(metadata.name) is not rotated, since somebody else is setting its rotation up. Wait, and run this command again."
             )
-        case .passed, .notNeeded, .timedOut: return outcome
+        case .notNeeded: return
         }
         // The corrected login may need another kind of function under the same name.
-        var isRemoved = false
-        if let registration = function.registration {
-            isRemoved = (try? await removeIfUnused(registration.name)) == true
-        }
+        if let registration = function.registration { try? await removeIfUnused(registration.name) }
         throw CommandFailure(
             "\(metadata.name) is not rotated, since \(cause)\n"
-                + "No password has changed\(isRemoved && function.plan == nil ? ", and the function is removed" : ""). "
-                + "Fix the cause, and run this command again.\(hint)")
+                + "No password has changed. Fix the cause, and run this command again.\(hint)")
+    }
+
+    /// Stores the plan's login together with the function. Returns the cause of a refusal.
+    private func bind(_ function: Function) async throws -> String? {
+        guard let binding = function.plan?.binding else { return nil }
+        let answer = try await client.call("BindLogin", of: "Conclave", isIdempotent: true) { json in
+            json.member("SecretId", metadata.arn)
+            json.member("FunctionName", function.arn)
+            json.object("Login", binding.write)
+        }
+        // After a server error, the secret may yet switch to the function.
+        if answer.status >= 500 { try answer.successBody() }
+        return answer.status == 200 ? nil : answer.refusal
     }
 
     /// Removes the function of the earlier set-up, whose role could still read the secret.
     func removeFunction(replacedBy function: Function?) async {
-        guard let name = function?.plan?.replacedFunction else { return }
-        do { _ = try await removeIfUnused(name) } catch {
+        guard function?.registration != nil, let name = function?.plan?.replacedFunction else { return }
+        do { try await removeIfUnused(name) } catch {
             FileHandles.printToStandardError(
                 "Warning: the earlier function is no longer used, and could not be removed: \(error)\n"
                     + "Remove it with 'conclave function delete \(name)\(ConnectionFlags().suffix)'.")
@@ -236,11 +248,10 @@ struct RotationSetup {
     }
 
     /// Another run of this command registers the same name, and may have begun to rotate with it.
-    private func removeIfUnused(_ function: String) async throws -> Bool {
+    private func removeIfUnused(_ function: String) async throws {
         let description = try await client.call("DescribeSecret") { $0.member("SecretId", metadata.arn) }.successBody()
         guard description["RotationLambdaARN"]?.text.flatMap({ ARN($0) })?.resourceFields.dropFirst().first != function
-        else { return false }
+        else { return }
         try await NewFunction(name: function, handler: "", rotating: [], reading: []).remove(using: functionClient)
-        return true
     }
 }

@@ -16,8 +16,12 @@ struct SecretRotate: AsyncParsableCommand {
         discussion: """
             A password of PostgreSQL, MySQL, MariaDB, Valkey or Redis rotates where it is: in a URL, in a JSON login, \
             among the members of a JSON environment, or alone beside secrets such as DB_HOST and DB_USER. Before the \
-            first rotation, the command shows its plan, asks, and checks the login; nothing changes if that fails. A \
-            JSON login with an 'engine' needs no consent, unless you give an option of the set-up.
+            first rotation, the command shows its plan, asks, and checks the login; nothing changes if that fails. \
+            The rotation is then bound to that server and user. If the secret names others later, the command shows \
+            a new plan, which --yes confirms only together with --host or --user.
+
+            The command refuses to end a copy of the login in another secret. After a leak, --force rotates at once, \
+            and names the copies that stop working.
 
             With one user, logins fail until the application has read the new password; --admin avoids that. If a \
             rotation is unfinished, this command retries and finishes that one. The schedule, its window, the function \
@@ -55,15 +59,16 @@ struct SecretRotate: AsyncParsableCommand {
         help: .init("How long to wait. (default: \(RotationWaiter.defaultTimeoutSeconds))", valueName: "seconds"))
     var timeoutSeconds: String?
 
+    @Flag(help: "Rotate a login that is set up already, although its copies in other secrets stop working.")
+    var force = false
+
     @OptionGroup var reset: ResetOption<Term>
     @OptionGroup(title: "Set-up options") var login: LoginOptions
     @OptionGroup var confirmation: Confirmation<PlainConsent>
     @OptionGroup var options: ClientOptions
 
     func validate() throws {
-        guard function == nil || !login.isGiven && !secret.contains("#") else {
-            throw ValidationError("--function takes a whole secret, and none of the set-up options")
-        }
+        guard function == nil || !secret.contains("#") else { throw ValidationError("--function takes a whole secret") }
     }
 
     func run() async throws {
@@ -78,17 +83,12 @@ struct SecretRotate: AsyncParsableCommand {
         let described = try await client.send("DescribeSecret")
         let metadata = SecretMetadata(try await client.checkResponse(described))
         var setup = RotationSetup(
-            metadata, member: member, login, confirmation, format: options.format, client: client,
+            metadata, member: member, login, confirmation, isForced: force, format: options.format, client: client,
             answeringRegion: described.answeringRegion)
         let function = try await setup.chooseFunction(named: function)
         guard !confirmation.isDryRun else { return FileHandles.printToStandardError("Nothing was changed.") }
-        var timeoutSeconds = timeout ?? RotationWaiter.defaultTimeoutSeconds
-        // Without a runner the rotation is still queued, but not waited for a second time.
-        if let function, try await setup.checkLogin(with: function, timeoutSeconds) == .timedOut {
-            FileHandles.printToStandardError(
-                "Warning: no runner has checked the login, so the rotation is queued unchecked.")
-            timeoutSeconds = 1
-        }
+        let timeoutSeconds = timeout ?? RotationWaiter.defaultTimeoutSeconds
+        if let function { try await setup.checkAndBind(function, timeoutSeconds) }
         let waiter = try await RotationWaiter(secret: client.id, client: client.client)
         Interruption.startDeferring()
         let rules = Schedule.Rules(
