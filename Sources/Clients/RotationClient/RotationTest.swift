@@ -11,13 +11,19 @@ package struct RotationTest {
 
     /// Starts the test.
     ///
-    /// - Parameter function: A name or an ARN; nil for the function that rotates the secret.
-    package init(of secret: String, function: String?, client: APIClient) async throws {
+    /// - Parameters:
+    ///   - function: A name or an ARN; nil for the function that rotates the secret.
+    ///   - login: A plan's login, which the test uses in place of the bound one.
+    package init(of secret: String, function: String?, login: BoundLogin? = nil, client: APIClient) async throws {
         self.client = client
         self.secret = secret
-        // Without `WhileFailing`, a node of release 0.13.0 refuses to check a stalled rotation.
-        let members = ["SecretId": secret, "FunctionName": function, "WhileFailing": "Check"]
-        version = try await client.callConclave("TestRotation", members)["VersionId"]?.text
+        version = try await client.call("TestRotation", of: "Conclave") { json in
+            json.member("SecretId", secret)
+            json.member("FunctionName", ifPresent: function)
+            // Without this, a node of release 0.13.0 refuses to check a stalled rotation.
+            json.member("WhileFailing", "Check")
+            if let login { json.object("Login") { login.write(to: &$0) } }
+        }.successBody()["VersionId"]?.text
     }
 
     /// Returns DescribeRotation's response once the test has ended. Returns nil at the deadline, or if no runner

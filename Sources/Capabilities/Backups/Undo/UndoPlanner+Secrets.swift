@@ -282,9 +282,12 @@ extension UndoPlanner {
         notes += remainingLabels(of: record, from: targetRecord).map {
             "its label '\($0.rawValue)' was added or moved, and is not restored"
         }
-        if target.rotation?.settings.isEnabled == true, current.rotation?.settings.isEnabled == false {
+        var settings = current.rotation?.settings
+        // A first binding is nobody's change.
+        if target.rotation?.settings.boundLogin == nil { settings?.boundLogin = nil }
+        if target.rotation?.settings.isEnabled == true, settings?.isEnabled == false {
             notes.append(SavedSecret.pausedRotationNote)
-        } else if current.rotation?.settings.withoutRegion != target.rotation?.settings.withoutRegion {
+        } else if settings?.withoutRegion != target.rotation?.settings.withoutRegion {
             notes.append("its rotation settings changed, and are not restored")
         }
         if target.replicaRole == .primary, current.replicaRole != .primary {

@@ -39,6 +39,8 @@ extension ComparisonQueries {
         summary.attributes["deletion"] = record.deletion.map { Array("\($0.date.millisecondsSince1970)".utf8) }
         if var rotation = try store.rotations.rotation(of: record.number, in: txn)?.replicatedRotation {
             rotation.isDormant = false
+            // A region or a snapshot of an earlier level has no binding, and a rotation without one binds by itself.
+            rotation.settings.boundLogin = nil
             summary.attributes["rotation", default: []].write(rotation)
         }
         guard withHistory else { return summary }

@@ -37,6 +37,7 @@ package struct RecoveryQueries: Sendable {
             if !origin.isRuleReplica { source.replicaKeyID = record.kmsKeyID }
             var content = try store.replicas.copyContent(of: record, in: txn) { _ in true }
             content.kmsKeyID = try keys.key(of: record, in: txn).name
+            content.rotation = try store.replicas.rotation(content.rotation, forRegion: region, in: txn)
             let nextOffset = content.keepOneBatchOfValues(from: offset)
             let copy = try decrypt(SecretCopy(key, suffix, content), in: txn)
             return (RecoveredItem(source: source, content: try .init(copy)), nextOffset)

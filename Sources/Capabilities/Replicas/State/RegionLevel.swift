@@ -1,5 +1,6 @@
 import ByteCodec
 package import LMDB
+import Rotation
 package import State
 
 /// The feature level that a paired region reported in its last greeting. Since ``FeatureLevel/v0_9``.
@@ -42,6 +43,17 @@ extension ReplicaQueries {
     package func level(ofRegion name: String, in txn: borrowing some Transaction & ~Copyable) throws -> FeatureLevel? {
         try store.get(RegionLevel.key(of: name), in: txn)?.level
     }
+
+    /// Returns the rotation as the region can read it: without its binding below ``FeatureLevel/v0_14``.
+    func rotation(_ rotation: ReplicatedRotation?, forRegion name: String, in txn: borrowing ReadTransaction) throws
+        -> ReplicatedRotation?
+    {
+        guard var readable = rotation, readable.settings.boundLogin != nil,
+            try level(ofRegion: name, in: txn) ?? .v0_1 < .v0_14
+        else { return rotation }
+        readable.settings.boundLogin = nil
+        return readable
+    }
 }
 
 extension Transition {
@@ -49,7 +61,19 @@ extension Transition {
         -> Outcome
     {
         _ = try requireRegion(name, in: txn)
+        let oldLevel = try store.replicas.level(ofRegion: name, in: txn) ?? .v0_1
         try put(RegionLevel(level: level), at: RegionLevel.key(of: name), in: &txn)
+        if oldLevel < .v0_14, min(level, mutation.level) >= .v0_14 { try enqueueBoundSecrets(for: name, in: &txn) }
         return .done
+    }
+
+    /// Queues the secrets whose binding the region could not read until now.
+    private mutating func enqueueBoundSecrets(for region: String, in txn: inout WriteTransaction) throws {
+        for number in try replicatedNumbers(in: txn, where: { $0.replica(in: region) != nil }) {
+            guard try store.rotations.rotation(of: number, in: txn)?.settings?.boundLogin != nil,
+                let row = try replicationRow(number, in: txn), let replica = row.replication.replica(in: region)
+            else { continue }
+            try enqueueDelivery(replica, of: row.resource, in: &txn)
+        }
     }
 }

@@ -267,6 +267,7 @@ extension ReplicaQueries {
             var content = try copyContent(of: record, in: txn) {
                 standbyKey?.refusal == nil && $0.valueNumber > replica.deliveredUpToValueNumber ?? 0
             }
+            content.rotation = try rotation(content.rotation, forRegion: region, in: txn)
             content.requestIndex = replica.requestIndex
             content.conflictPolicy = replica.conflictPolicy
             content.promotionEpoch = replication.promotionEpoch

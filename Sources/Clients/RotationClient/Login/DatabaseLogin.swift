@@ -30,7 +30,10 @@ package struct DatabaseLogin: Sendable {
         guard let host = object.string("host"), var server = LoginServer(host.contains(":") ? "[\(host)]" : host) else {
             return nil
         }
-        server.port = text("port").flatMap { UInt16($0) } ?? (isRedshift ? 5439 : engine?.defaultPort)
+        // `conclave-database` also connects to a port that is written like 6432.0.
+        server.port =
+            text("port").flatMap(Double.init).flatMap { UInt16(exactly: $0) }
+            ?? (isRedshift ? 5439 : engine?.defaultPort)
         return server
     }
 
