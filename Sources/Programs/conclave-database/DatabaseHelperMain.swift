@@ -2,8 +2,7 @@ internal import FoundationEssentials
 import Glibc
 
 /// The part of a built-in rotation function that talks to the database. The runner starts it once per step. It reads a
-/// `Request` from standard input, writes `{"message": ...}` to standard output, and exits with 0 or 1. For a
-/// personal login, the result may also have `remainingSessions` with a reason, or the `code` `NoSessionsLeft`.
+/// `Request` from standard input, writes a ``Response`` to standard output, and exits with 0 or 1.
 @main
 enum DatabaseHelperMain {
     /// Allows for six secret values of 64 KiB each, plus JSON escaping.
@@ -15,20 +14,23 @@ enum DatabaseHelperMain {
         signal(SIGPIPE, SIG_IGN)
         do {
             let request = try Request(json: readInput())
-            switch request.engine {
-            case .postgresql where request.users == .personal:
-                printResult(try PersonalSteps<PostgreSQLPersonalUsers>(request: request).perform())
-            case .mysql where request.users == .personal:
-                printResult(try PersonalSteps<MySQLPersonalUsers>(request: request).perform())
-            case .postgresql where request.current.isRedshift:
-                printResult(try RotationSteps<RedshiftSession>(request: request).perform())
-            case .postgresql: printResult(try RotationSteps<PostgreSQLSession>(request: request).perform())
-            case .mysql: printResult(try RotationSteps<MySQLSession>(request: request).perform())
-            case .valkey: printResult(try ValkeySteps(request: request).perform())
-            }
+            write(Response(try perform(request)))
         } catch {
-            printResult(error.description, code: error.isWrongPassword ? "WrongPassword" : nil)
+            write(Response(error))
             exit(1)
+        }
+    }
+
+    private static func perform(_ request: Request) throws(Failure) -> StepResult {
+        switch request.engine {
+        case .postgresql where request.users == .personal:
+            try PersonalSteps<PostgreSQLPersonalUsers>(request: request).perform()
+        case .mysql where request.users == .personal: try PersonalSteps<MySQLPersonalUsers>(request: request).perform()
+        case .postgresql where request.current.isRedshift:
+            try RotationSteps<RedshiftSession>(request: request).perform()
+        case .postgresql: try RotationSteps<PostgreSQLSession>(request: request).perform()
+        case .mysql: try RotationSteps<MySQLSession>(request: request).perform()
+        case .valkey: try ValkeySteps(request: request).perform()
         }
     }
 
@@ -47,17 +49,8 @@ enum DatabaseHelperMain {
         throw Failure(.request, "it is longer than \(inputBytesMax) bytes")
     }
 
-    private static func printResult(_ result: PersonalStepResult) {
-        printResult(
-            result.message, code: result.provesNoSessions ? "NoSessionsLeft" : nil,
-            remainingSessions: result.remainingSessionsReason)
-    }
-
-    private static func printResult(_ message: String, code: String? = nil, remainingSessions: String? = nil) {
-        var result = ["message": message]
-        result["code"] = code
-        result["remainingSessions"] = remainingSessions
+    private static func write(_ response: Response) {
         // Strings can always be encoded.
-        print(String(decoding: try! JSONEncoder().encode(result), as: UTF8.self))
+        print(String(decoding: try! JSONEncoder().encode(response), as: UTF8.self))
     }
 }

@@ -4,11 +4,6 @@ let serverTimeoutSeconds = 10
 /// Warnings for the operator from a step that succeeded, one sentence each.
 typealias Warnings = [String]
 
-extension Warnings {
-    /// The end of a step's message. The cluster stores the message from the first "Note: " onward.
-    var asNotes: String { map { " Note: \(Failure.oneLine($0))." }.joined() }
-}
-
 /// A logged-in database session. Conforming types hold the engine-specific logic.
 protocol DatabaseSession {
     /// Logs in. If `caFile` names a CA bundle, uses TLS and verifies the server's certificate as the login
@@ -54,7 +49,7 @@ protocol DatabaseSession {
 }
 
 extension DatabaseSession {
-    static func openAsAdministrator(_ login: Login) throws(Failure) -> Self { try open(login, as: "the administrator") }
+    static func openAsAdministrator(_ login: Login) throws(Failure) -> Self { try open(login, as: .administrator) }
 
     /// Redshift's administrator is a superuser.
     func statementsForMissingRights(toCreate alternateUser: String, clonedFrom sourceSession: Self) throws(Failure)
@@ -68,7 +63,7 @@ extension DatabaseSession {
     func checkNoSameNameAccount(has oldPassword: String) throws(Failure) {}
 
     /// Logs in with the encryption that the secret specifies. `label` identifies the login in error messages.
-    static func open(_ login: Login, as label: String) throws(Failure) -> Self {
+    static func open(_ login: Login, as label: LoginLabel) throws(Failure) -> Self {
         do throws(Failure) {
             do throws(Failure) {
                 return try Self(login, caFile: login.encryption == .plaintext ? nil : Trust.file)
@@ -83,10 +78,7 @@ extension DatabaseSession {
             let advice =
                 error.reason.contains("does not support")
                 ? "Turn TLS on in the server. Otherwise, \(login.turningTLSOff)" : login.tlsAdvice
-            var failure = Failure(
-                error.stage, "\(label) at \(login.server): \(error.reason)\(isTLSError ? ". " + advice : "")")
-            failure.isWrongPassword = error.isWrongPassword
-            throw failure
+            throw Failure(error, of: label, at: login.server, advice: isTLSError ? advice : nil)
         }
     }
 }

@@ -1,15 +1,7 @@
 /// The engine-independent logic of setSecret, testSecret and the dry run. Each step is safe to repeat or to interrupt
 /// at any point.
 struct RotationSteps<Database: DatabaseSession> {
-    /// The version that a login comes from.
-    private enum Label: String {
-        case current = "AWSCURRENT"
-        case pending = "AWSPENDING"
-        case previous = "AWSPREVIOUS"
-        case abandoned = "the version of an abandoned rotation"
-    }
-
-    private typealias Candidate = (login: Login, label: Label)
+    private typealias Candidate = (login: Login, label: LoginLabel)
 
     private let request: Request
     private let currentLogin: Login
@@ -19,8 +11,7 @@ struct RotationSteps<Database: DatabaseSession> {
         currentLogin = try Login(request.current, named: "AWSCURRENT", for: request.engine)
     }
 
-    /// Returns a description of what was done.
-    func perform() throws(Failure) -> String {
+    func perform() throws(Failure) -> StepResult {
         switch (request.action, request.users) {
         case (.revoke, _), (_, .personal): throw Failure(.request, "it is for a personal user")
         case (.set, .single): try setOwnPassword()
@@ -31,7 +22,7 @@ struct RotationSteps<Database: DatabaseSession> {
         }
     }
 
-    private func setOwnPassword() throws(Failure) -> String {
+    private func setOwnPassword() throws(Failure) -> StepResult {
         let pending = try pendingLogin()
         let (session, login, label) = try logInAsCurrent(or: [(pending, .pending)] + abandonedLogins + previousLogins)
         if label != .current { try session.checkNoSameNameAccount(has: currentLogin.password) }
@@ -39,31 +30,31 @@ struct RotationSteps<Database: DatabaseSession> {
             // Only the pending password logs in, so nothing that is left to do may hold the rotation back.
             let warnings: Warnings
             do throws(Failure) { warnings = try session.retireOldPassword() } catch { warnings = [error.reason] }
-            return report("The new password is set already.", warnings)
+            return result("The new password is set already.", label, warnings)
         }
         try checkSettings(of: pending, with: login)
         try session.setOwnPassword(pending.password)
-        return report("The new password is set.", try session.retireOldPassword())
+        return result("The new password is set.", label, try session.retireOldPassword())
     }
 
     /// Logs in as the other user only if the current one is refused: the new password fails until it is set, and
     /// servers count failed logins.
-    private func setOtherUserPassword() throws(Failure) -> String {
+    private func setOtherUserPassword() throws(Failure) -> StepResult {
         let pending = try pendingLogin()
         let administrator = try administratorLogin()
         // Log in as the current user first: naming a user in a secret must not be enough to make the administrator act
         // on it.
         let (session, _, label) = try logInAsCurrent(or: [(pending, .pending)])
         guard label == .current else {
-            return report(
-                "The new password is set already.",
+            return result(
+                "The new password is set already.", label,
                 ["AWSCURRENT is refused, so the two users' rights were not compared"])
         }
         try checkSettings(of: pending, with: currentLogin)
         let warnings = try asAdministrator(administrator, of: session) { administrator throws(Failure) in
             try administrator.ensureAlternateUser(pending, clonedFrom: session)
         }
-        return report("The new password is set.", warnings)
+        return result("The new password is set.", label, warnings)
     }
 
     /// Runs `work` in the administrator's session. If the server refuses it, says how to grant what is missing.
@@ -83,23 +74,23 @@ struct RotationSteps<Database: DatabaseSession> {
     /// Fails unless the pending version's settings reach the server, since testSecret and applications will use them.
     private func checkSettings(of pending: Login, with workingLogin: Login) throws(Failure) {
         guard !pending.connectsLike(workingLogin) else { return }
-        _ = try Database.open(pending.withCredentials(of: workingLogin), as: "the settings of AWSPENDING")
+        _ = try Database.open(pending.withCredentials(of: workingLogin), as: .pendingSettings)
     }
 
-    private func testPendingPassword() throws(Failure) -> String {
+    private func testPendingPassword() throws(Failure) -> StepResult {
         guard try !logIn(pendingLogin(), .pending).isPasswordExpired else {
             throw Failure(.login, "the password of AWSPENDING has expired; retry the rotation to set it again")
         }
-        return "The new password works."
+        return StepResult("The new password works.", loggedInWith: .pending)
     }
 
-    private func testCurrentPassword() throws(Failure) -> String {
+    private func testCurrentPassword() throws(Failure) -> StepResult {
         _ = try logIn(currentLogin, .current)
-        return "The current password works."
+        return StepResult("The current password works.", loggedInWith: .current)
     }
 
-    private func dryRun() throws(Failure) -> String {
-        func connectionSummary(_ session: Database, _ label: Label) -> String {
+    private func dryRun() throws(Failure) -> StepResult {
+        func connectionSummary(_ session: Database, _ label: LoginLabel) -> String {
             "Network: the server answers. Connection: \(currentLogin.connectionSummary(isEncrypted: session.isEncrypted)). Login: \(label.rawValue) works."
         }
         guard request.users == .alternating else {
@@ -108,15 +99,15 @@ struct RotationSteps<Database: DatabaseSession> {
             let (session, _, label) = try logInAsCurrent(
                 or: pending + (request.isFirstRotation == true ? previousLogins : []))
             guard label != .previous else {
-                // `conclave secret rotate` goes on if it finds "a rotation repairs".
-                throw Failure.refusedLogin("AWSCURRENT is refused but AWSPREVIOUS works, which a rotation repairs")
+                throw Failure.refusedLogin(
+                    "AWSCURRENT is refused but AWSPREVIOUS works, which a rotation repairs", as: .repairable)
             }
             if label != .current { try session.checkNoSameNameAccount(has: currentLogin.password) }
             let warnings =
                 label == .current
                 ? [] : ["the database has the password of AWSPENDING and refuses AWSCURRENT: retry the rotation"]
-            return report(
-                "\(connectionSummary(session, label)) Rights: the user may change its password.",
+            return result(
+                "\(connectionSummary(session, label)) Rights: the user may change its password.", label,
                 try warnings + session.dryRunSetOwnPassword())
         }
         let administrator = try administratorLogin()
@@ -124,13 +115,13 @@ struct RotationSteps<Database: DatabaseSession> {
         let warnings = try asAdministrator(administrator, of: session) { administrator throws(Failure) in
             try administrator.dryRunEnsureAlternateUser(currentLogin.alternateUser, clonedFrom: session)
         }
-        return report(
-            "\(connectionSummary(session, .current)) Rights: the administrator may set up the other user.", warnings
+        return result(
+            "\(connectionSummary(session, .current)) Rights: the administrator may set up the other user.", .current,
+            warnings
         )
     }
 
-    /// Appends the warnings to a step's message.
-    private func report(_ message: String, _ warnings: Warnings) -> String {
+    private func result(_ summary: String, _ label: LoginLabel, _ warnings: Warnings) -> StepResult {
         var warnings = warnings
         if request.users == .single, request.current.members["masterarn"] != nil {
             warnings.append(
@@ -138,20 +129,20 @@ struct RotationSteps<Database: DatabaseSession> {
                     + "\(LoginFormat.administratorCommand), or use a function of --kind \(request.engine)-alternating-users"
             )
         }
-        return message + warnings.asNotes
+        return StepResult(summary, loggedInWith: label, warnings: warnings)
     }
 
     // MARK: Logging in
 
-    private func logIn(_ login: Login, _ label: Label) throws(Failure) -> Database {
-        let session = try Database.open(login, as: label.rawValue)
+    private func logIn(_ login: Login, _ label: LoginLabel) throws(Failure) -> Database {
+        let session = try Database.open(login, as: label)
         try session.confirmLogin()
         return session
     }
 
     /// Tries the current password first, so that a normal rotation causes no failed login. Then tries the
     /// `fallbacks`. Moves on only after a wrong-password error, and tries no password twice.
-    private func logInAsCurrent(or fallbacks: [Candidate]) throws(Failure) -> (Database, Login, Label) {
+    private func logInAsCurrent(or fallbacks: [Candidate]) throws(Failure) -> (Database, Login, LoginLabel) {
         let refusal: Failure
         do throws(Failure) {
             return (try logIn(currentLogin, .current), currentLogin, .current)

@@ -1,6 +1,7 @@
 internal import API
 package import JSON
 internal import LMDB
+internal import RotationClient
 internal import Secrets
 internal import State
 
@@ -157,6 +158,9 @@ struct RotationStatus: OutputStructure {
                 json.member("VersionId", event.token.rawValue)
                 json.member("Step", "\(event.step)")
                 json.member("Detail", event.detail)
+                if case let report = event.report, report != StepReport() {
+                    json.object("Report") { report.write(to: &$0) }
+                }
             }
         }
     }

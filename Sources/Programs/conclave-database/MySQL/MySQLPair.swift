@@ -197,7 +197,7 @@ struct MySQLPair: UserPair {
             // A server that forbids password reuse rejects the password if an earlier attempt has already set it. Try a
             // login only in that case, where it is likely to succeed.
             guard error.stage == .permissions, try isPasswordReuseError(),
-                (try? MySQLSession.open(login, as: "AWSPENDING")) != nil
+                (try? MySQLSession.open(login, as: .pending)) != nil
             else { throw error }
         }
         // Clients with the old password may have triggered the failed-login lock. A manually locked account never

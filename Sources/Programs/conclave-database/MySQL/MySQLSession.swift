@@ -47,11 +47,11 @@ struct MySQLSession: DatabaseSession {
     /// Statements about accounts need no database, and a new administrator may not use the application's yet.
     static func openAsAdministrator(_ login: Login) throws(Failure) -> Self {
         do throws(Failure) {
-            return try open(login, as: "the administrator")
+            return try open(login, as: .administrator)
         } catch  where error.stage == .login && !error.isWrongPassword && login.database != nil {
             var loginWithoutDatabase = login
             loginWithoutDatabase.database = nil
-            return try open(loginWithoutDatabase, as: "the administrator")
+            return try open(loginWithoutDatabase, as: .administrator)
         }
     }
 

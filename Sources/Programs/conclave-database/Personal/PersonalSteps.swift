@@ -1,14 +1,5 @@
 import Glibc
 
-/// What a step of a personal login has done, and what it knows about the user's sessions.
-struct PersonalStepResult {
-    let message: String
-    /// Why sessions may outlast the rotation, and the remedy.
-    var remainingSessionsReason: String?
-    /// Whether the step has looked for sessions after the new password was set, and has proven that none is left.
-    var provesNoSessions = false
-}
-
 /// The engine-independent steps of a personal login's rotation.
 ///
 /// The server, the administrator and the role come from the function. The person may be able to write the secret, so
@@ -34,11 +25,11 @@ struct PersonalSteps<Users: PersonalUsers> {
         self.role = role
         administrator = try Login(request.administrator, named: "the administrator's secret", for: request.engine)
         guard !administrator.isRedshift else { throw Failure(.secret, "Redshift has no personal logins") }
-        session = try Users.Session.open(administrator, as: "the administrator")
+        session = try Users.Session.open(administrator, as: .administrator)
         users = try Users(session, owner: owner)
     }
 
-    func perform() throws(Failure) -> PersonalStepResult {
+    func perform() throws(Failure) -> StepResult {
         do throws(Failure) {
             switch request.action {
             case .set: return try setPassword()
@@ -46,8 +37,8 @@ struct PersonalSteps<Users: PersonalUsers> {
             case .check, .login: return try dryRun()
             case .revoke:
                 let user = try revokeAccess().markedUsers.first
-                return PersonalStepResult(
-                    message: user.map { "The user \(Self.lockedText($0))." } ?? "The user does not exist yet.")
+                let summary = user.map { "The user \(Self.lockedText($0))." } ?? "The user does not exist yet."
+                return StepResult(summary, loggedInWith: .administrator)
             }
         } catch  where error.stage == .permissions {
             throw error.advising((try? users.statementsForMissingRights(toGrant: role)) ?? [])
@@ -55,7 +46,7 @@ struct PersonalSteps<Users: PersonalUsers> {
     }
 
     /// Ends the access first, so that any later failure leaves the user locked.
-    private func setPassword() throws(Failure) -> PersonalStepResult {
+    private func setPassword() throws(Failure) -> StepResult {
         let (markedUsers, unidentified) = try revokeAccess()
         let warnings: Warnings
         do throws(Failure) {
@@ -65,9 +56,11 @@ struct PersonalSteps<Users: PersonalUsers> {
         } catch {
             throw markedUsers.first.map { Self.failure(error, afterLocking: $0) } ?? error
         }
-        return PersonalStepResult(
-            message: "The new password is set, and the user's sessions are ended." + warnings.asNotes,
-            remainingSessionsReason: try remainingSessionsReason(unidentified: unidentified))
+        var result = StepResult(
+            "The new password is set, and the user's sessions are ended.", loggedInWith: .administrator,
+            warnings: warnings)
+        result.remainingSessionsReason = try remainingSessionsReason(unidentified: unidentified)
+        return result
     }
 
     private static func lockedText(_ user: Users.User) -> String {
@@ -77,7 +70,8 @@ struct PersonalSteps<Users: PersonalUsers> {
     /// Adds that the user is locked, unless a lost connection leaves that unknown.
     private static func failure(_ failure: Failure, afterLocking user: Users.User) -> Failure {
         failure.stage == .connection
-            ? failure : Failure(failure.stage, "\(failure.reason)\nThe user \(lockedText(user))")
+            ? failure
+            : Failure(failure.stage, "\(failure.reason)\nThe user \(lockedText(user))", refusal: failure.refusal)
     }
 
     /// Locks the secret's user, and ends its sessions. Without the lock, a session could change the new password just
@@ -164,30 +158,33 @@ struct PersonalSteps<Users: PersonalUsers> {
 
     /// Fails only if the password does not decide who logs in. The server may admit people from their own hosts alone,
     /// and the person's own settings can break a login.
-    private func testPassword() throws(Failure) -> PersonalStepResult {
+    private func testPassword() throws(Failure) -> StepResult {
         let markedUsers = try users.markedUsers()
         // Ends a login that was halfway through its handshake during setSecret.
         var unidentified: Set<UInt64> = []
         for user in markedUsers { unidentified.formUnion(try endSessions(of: user)) }
         let login = try validLogin(request.pending, named: "AWSPENDING", markedUsers)
         let reason = try remainingSessionsReason(unidentified: unidentified)
-        var message = "The new password works."
+        var result = StepResult("The new password works.", loggedInWith: .pending)
         var connection = administrator.withCredentials(of: login)
         connection.database = login.database
         var personalSession: Users.Session?
         do throws(Failure) {
-            personalSession = try Users.Session.open(connection, as: "AWSPENDING")
+            personalSession = try Users.Session.open(connection, as: .pending)
             try personalSession?.confirmLogin()
         } catch {
             if error.isWrongPassword || personalSession != nil && error.stage == .login { throw error }
-            message = "The new password is set." + ["the runner could not log in with it: \(error.reason)"].asNotes
+            result = StepResult(
+                "The new password is set.", loggedInWith: .administrator,
+                warnings: ["the runner could not log in with it: \(error.reason)"])
         }
-        return PersonalStepResult(
-            message: message, remainingSessionsReason: reason, provesNoSessions: reason == nil && !markedUsers.isEmpty)
+        result.remainingSessionsReason = reason
+        result.provesNoSessions = reason == nil && !markedUsers.isEmpty
+        return result
     }
 
     /// Never logs in as the person: a rotation repairs a password that the server refuses.
-    private func dryRun() throws(Failure) -> PersonalStepResult {
+    private func dryRun() throws(Failure) -> StepResult {
         let markedUsers = try users.markedUsers()
         let login = try validLogin(request.pending, named: "the secret", markedUsers)
         var warnings: Warnings = []
@@ -200,10 +197,12 @@ struct PersonalSteps<Users: PersonalUsers> {
         }
         try users.dryRun(login, memberOf: role)
         let connection = administrator.connectionSummary(isEncrypted: session.isEncrypted)
-        return PersonalStepResult(
-            message: "Network: the server answers. Connection: \(connection). Login: the administrator works. "
-                + "Rights: the administrator may set up '\(login.user)'." + warnings.asNotes,
-            remainingSessionsReason: try remainingSessionsReason())
+        var result = StepResult(
+            "Network: the server answers. Connection: \(connection). Login: the administrator works. "
+                + "Rights: the administrator may set up '\(login.user)'.", loggedInWith: .administrator,
+            warnings: warnings)
+        result.remainingSessionsReason = try remainingSessionsReason()
+        return result
     }
 
     private func validLogin(_ value: DatabaseSecret?, named name: String, _ markedUsers: [Users.User]) throws(Failure)

@@ -116,6 +116,7 @@ final class PostgreSQLConnection {
                 // Poolers and Redshift use other codes for a wrong password, so match the text too.
                 failure.isWrongPassword =
                     failure.stage == .login && ["28P01", "authentication failed"].contains { lastError.contains($0) }
+                if failure.isWrongPassword { failure.refusal = .login(nil) }
                 throw failure
             case CONNECTION_STARTED, CONNECTION_NEEDED: break
             case CONNECTION_AWAITING_RESPONSE, CONNECTION_AUTH_OK: stage = .login

@@ -23,7 +23,7 @@ struct PostgreSQLSession: DatabaseSession {
         var newLogin = login
         newLogin.password = password
         do throws(Failure) {
-            _ = try Self.open(newLogin, as: "the new password")
+            _ = try Self.open(newLogin, as: .newPassword)
         } catch {
             guard error.isWrongPassword else { throw error }
             try commitOwnPassword(login.password, asMD5: login.wantsMD5 && hasPooler)
@@ -93,7 +93,7 @@ struct PostgreSQLSession: DatabaseSession {
 
     static func openAsAdministrator(_ login: Login) throws(Failure) -> Self {
         do throws(Failure) {
-            return try open(login, as: "the administrator")
+            return try open(login, as: .administrator)
         } catch  where error.stage == .login && error.reason.contains("42501") {
             // SQLSTATE 42501 means a missing privilege.
             let database = (login.database ?? "postgres").asIdentifier

@@ -26,7 +26,7 @@ final class ValkeyConnection {
     private var replyBytesRemaining = 0
 
     /// Connects and authenticates. `label` identifies the login in error messages.
-    static func open(_ login: Login, as label: String) throws(Failure) -> ValkeyConnection {
+    static func open(_ login: Login, as label: LoginLabel) throws(Failure) -> ValkeyConnection {
         do throws(Failure) {
             let isPlaintext =
                 login.encryption == .verifiedTLSOrPlaintext
@@ -35,7 +35,7 @@ final class ValkeyConnection {
             try connection.authenticate()
             return connection
         } catch {
-            var failure = Failure(error.stage, "\(label) at \(login.server): \(error.reason)")
+            var failure = Failure(error, of: label, at: login.server)
             failure.isWrongPassword = error.stage == .login
             throw failure
         }
@@ -61,7 +61,8 @@ final class ValkeyConnection {
     private func authenticate() throws(Failure) {
         guard case .refusal(let message) = try exchange(["AUTH", login.user, login.password]) else { return }
         if message.hasPrefix("WRONGPASS") {
-            throw Failure(.login, "the password is wrong, or '\(login.user)' is off or does not exist")
+            throw Failure(
+                .login, "the password is wrong, or '\(login.user)' is off or does not exist", refusal: .login(nil))
         }
         if message.hasPrefix("DENIED") { throw Failure(.connection, "the server is in protected mode") }
         if message.hasPrefix("ERR max number of clients") {

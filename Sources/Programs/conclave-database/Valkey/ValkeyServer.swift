@@ -68,7 +68,7 @@ struct ValkeyServer {
     /// Returns the user's password hashes. Fails if the user is missing, is disabled, or accepts any password.
     func hashes(of user: String) throws(Failure) -> Set<String> {
         let definition = try connection.run("ACL", "GETUSER", [user])
-        if case .null = definition { throw Failure(.login, "\(name) has no user '\(user)'") }
+        if case .null = definition { throw Failure(.login, "\(name) has no user '\(user)'", refusal: .disabledUser) }
         guard let flags = definition["flags"]?.elements?.compactMap(\.text),
             let hashes = definition["passwords"]?.elements?.compactMap(\.text)
         else {
@@ -77,7 +77,7 @@ struct ValkeyServer {
         guard !flags.contains("nopass") else {
             throw Failure(.login, "'\(user)' has nopass at \(name), so every password logs in")
         }
-        guard flags.contains("on") else { throw Failure(.login, "'\(user)' is off at \(name)") }
+        guard flags.contains("on") else { throw Failure(.login, "'\(user)' is off at \(name)", refusal: .disabledUser) }
         return Set(hashes)
     }
 

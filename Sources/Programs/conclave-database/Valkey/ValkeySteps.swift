@@ -12,8 +12,7 @@ struct ValkeySteps {
         currentLogin = try Login(request.current, named: "AWSCURRENT", for: .valkey)
     }
 
-    /// Returns what was done, in words.
-    func perform() throws(Failure) -> String {
+    func perform() throws(Failure) -> StepResult {
         do throws(Failure) {
             return try performAction()
         } catch  where error.isForbiddenCommand {
@@ -37,13 +36,15 @@ struct ValkeySteps {
             "As a user with all rights, run: ACL SETUSER \"\(escapedUser)\" \(rules) (on each server). \(saving), and check again"
     }
 
-    private func performAction() throws(Failure) -> String {
+    private func performAction() throws(Failure) -> StepResult {
         guard request.action == .set || request.action == .test else { return try dryRun() }
         do throws(Failure) {
             return request.action == .set ? try setPasswords() : try testPendingPassword()
         } catch  where error.isWrongPassword && (try? isPendingPasswordEverywhere()) == true {
             // AWSCURRENT is refused, as after a rollback to the password that setSecret has removed.
-            return request.action == .set ? "The new password is set already." : "The new password works."
+            return StepResult(
+                request.action == .set ? "The new password is set already." : "The new password works.",
+                loggedInWith: .pending)
         }
     }
 
@@ -53,30 +54,30 @@ struct ValkeySteps {
         for login in try administratorLogins() {
             if request.administrator != nil {
                 let server = try ValkeyServer(
-                    .open(login, as: "the administrator"), canRewriteConfiguration: canRewriteConfiguration())
+                    .open(login, as: .administrator), canRewriteConfiguration: canRewriteConfiguration())
                 guard try server.hashes(of: pending.user).contains(ValkeyServer.hash(pending.password)) else {
                     return false
                 }
             }
             _ = try ValkeyConnection.open(
-                Self.redirectedLogin(request.pending, to: login.server, named: "AWSPENDING"), as: "AWSPENDING")
+                Self.redirectedLogin(request.pending, to: login.server, named: "AWSPENDING"), as: .pending)
         }
         return true
     }
 
-    private func setPasswords() throws(Failure) -> String {
+    private func setPasswords() throws(Failure) -> StepResult {
         let pending = try pendingLogin()
         let desiredHashes = Set([currentLogin, pending].map { ValkeyServer.hash($0.password) })
         let servers = try inspectServers().map(\.server)
         // The administrator's connection says nothing about the settings that testSecret will use.
-        _ = try ValkeyConnection.open(pending.withCredentials(of: currentLogin), as: "the settings of AWSPENDING")
+        _ = try ValkeyConnection.open(pending.withCredentials(of: currentLogin), as: .pendingSettings)
         // Save first, so that a server that cannot save fails before any password has changed.
         for server in servers { try server.save() }
         for server in servers { try server.setPasswordHashes(desiredHashes, of: currentLogin.user) }
-        return "The new password is set and saved."
+        return StepResult("The new password is set and saved.", loggedInWith: .current)
     }
 
-    private func testPendingPassword() throws(Failure) -> String {
+    private func testPendingPassword() throws(Failure) -> StepResult {
         let pending = try pendingLogin()
         let expectedHashes = Set([currentLogin, pending].map { ValkeyServer.hash($0.password) })
         for (server, hashes) in try inspectServers() {
@@ -87,12 +88,12 @@ struct ValkeySteps {
                 throw failure
             }
             _ = try ValkeyConnection.open(
-                try Self.redirectedLogin(request.pending, to: server.name, named: "AWSPENDING"), as: "AWSPENDING")
+                try Self.redirectedLogin(request.pending, to: server.name, named: "AWSPENDING"), as: .pending)
         }
-        return "The new password works."
+        return StepResult("The new password works.", loggedInWith: .pending)
     }
 
-    private func dryRun() throws(Failure) -> String {
+    private func dryRun() throws(Failure) -> StepResult {
         let servers = try inspectServers()
         var isEncrypted = true
         var arePermissionsVerified = true
@@ -101,15 +102,17 @@ struct ValkeySteps {
             if try !server.dryRunSetPasswordHashes(of: currentLogin.user) { arePermissionsVerified = false }
             if hashes.contains(ValkeyServer.hash(currentLogin.password)) {
                 let login = try Self.redirectedLogin(request.current, to: server.name, named: "AWSCURRENT")
-                if try !ValkeyConnection.open(login, as: "AWSCURRENT").isEncrypted { isEncrypted = false }
+                if try !ValkeyConnection.open(login, as: .current).isEncrypted { isEncrypted = false }
             } else {
                 staleServers.append(server.name)
             }
         }
-        return "Network: \(servers.count == 1 ? "the server answers" : "\(servers.count) servers answer"). "
+        let summary =
+            "Network: \(servers.count == 1 ? "the server answers" : "\(servers.count) servers answer"). "
             + "Connection: \(currentLogin.connectionSummary(isEncrypted: isEncrypted)). "
             + "Login: AWSCURRENT works\(staleServers.isEmpty ? "" : ", except at \(staleServers.joined(separator: ", ")), which a rotation fixes"). "
             + "Rights: \(arePermissionsVerified ? "the administrator may set and save the passwords" : "Redis 6 cannot test them")."
+        return StepResult(summary, loggedInWith: .current)
     }
 
     /// Returns every server with the user's password hashes, starting with the server that the secret names. Fails if a
@@ -119,7 +122,7 @@ struct ValkeySteps {
         var servers: [ValkeyServer] = []
         for login in try administratorLogins() {
             let connection = try ValkeyConnection.open(
-                login, as: request.administrator == nil ? "AWSCURRENT" : "the administrator")
+                login, as: request.administrator == nil ? .current : .administrator)
             servers.append(try ValkeyServer(connection, canRewriteConfiguration: canRewrite))
         }
         try ValkeyServer.checkAllServersListed(servers)
@@ -131,7 +134,9 @@ struct ValkeySteps {
             // Require the current password on the first server. Otherwise anyone who can edit the secret could reset
             // any user's password.
             guard !inspectedServers.isEmpty || hashes.contains(ValkeyServer.hash(currentLogin.password)) else {
-                var failure = Failure(.login, "'\(user)' does not have the password of AWSCURRENT at \(server.name)")
+                var failure = Failure(
+                    .login, "'\(user)' does not have the password of AWSCURRENT at \(server.name)",
+                    refusal: .login(.current))
                 failure.isWrongPassword = true
                 throw failure
             }

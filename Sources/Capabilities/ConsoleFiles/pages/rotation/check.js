@@ -13,21 +13,19 @@ import { knownRunners, runnerNotice } from "./runners.js";
 const POLL_MILLISECONDS = 500;
 /** A connected runner has taken the check by then. */
 const POLLS_BEFORE_ADVICE = 4;
-/** Marks the only failed check that does not predict a failed rotation. `conclave-database` writes it. */
-const REPAIRABLE = "a rotation repairs";
-/** Maps phrases in the built-in functions' error messages to advice. */
+/** Advice for each stage at which a built-in database function can fail. */
 const ADVICE = {
-  "The secret cannot be rotated": "Edit the secret's value, then check again.",
-  "The secret does not hold a JSON": "Store a JSON object. For a random plain value, choose to replace the whole value.",
-  "Network failed": "Check host, port and firewall. The runner connects to the server, not the nodes.",
-  "Connection failed": "Check the server's certificate, and the runner's --trust-file.",
-  "Login failed": "Check the user, the password and the database in the secret, and whom the server admits.",
-  "Rights failed": "Check the rights of the user or the administrator on the server.",
+  secret: "Edit the secret's value, then check again.",
+  network: "Check host, port and firewall. The runner connects to the server, not the nodes.",
+  connection: "Check the server's certificate, and the runner's --trust-file.",
+  login: "Check the user, the password and the database in the secret, and whom the server admits.",
+  rights: "Check the rights of the user or the administrator on the server.",
 };
 
-export function errorText(detail) {
-  const advice = Object.entries(ADVICE).find(([words]) => detail.includes(words))?.[1];
-  return [h("p", h("code", detail)), advice && h("p", advice)];
+/** Renders the error of a failed step or check. */
+export function errorText({ Detail, Report }) {
+  const advice = ADVICE[Report?.FailedStage];
+  return [h("p", h("code", Detail)), advice && h("p", advice)];
 }
 
 export const checkNeeds = (secret, functionARN) => [["conclave:TestRotation", secret.ARN], ["lambda:InvokeFunction", functionARN]];
@@ -48,9 +46,9 @@ function resultOf(rotation, version) {
 }
 
 /** Renders the result of an earlier check. A success is not green, since the database may have changed since. */
-export function resultNotice({ Kind, Detail, Date }) {
+export function resultNotice({ Kind, Detail, Date, Report }) {
   if (Kind === "testSucceeded") return notice("", ["The check passed ", ago(Date), "."], Detail && h("p", Detail));
-  return notice("bad", ["The check failed ", ago(Date), "."], errorText(Detail));
+  return notice("bad", ["The check failed ", ago(Date), "."], errorText({ Detail, Report }));
 }
 
 /**
@@ -84,8 +82,11 @@ export async function checkLogin(secret, fn, place, isWanted) {
     await new Promise((resolve) => setTimeout(resolve, POLL_MILLISECONDS));
     const rotation = await conclave("DescribeRotation", { SecretId });
     const result = resultOf(rotation, version);
-    if (result?.Kind === "testSucceeded" || result?.Detail.includes(REPAIRABLE)) return;
-    if (result) throw Object.assign(new Error(result.Detail), { view: notice("bad", "The check failed, so nothing has changed.", errorText(result.Detail)) });
+    if (result?.Kind === "testSucceeded" || result?.Report?.Refusal === "repairable") return;
+    if (result) {
+      const view = notice("bad", "The check failed, so nothing has changed.", errorText(result));
+      throw Object.assign(new Error(result.Detail), { view, failedStage: result.Report?.FailedStage });
+    }
     if (!isWanted()) {
       // A waiting check would otherwise run later. With `Checking`, the version belongs to a real rotation.
       if (!rotation.Checking && rotation.VersionId === version) await conclave("AbandonRotation", { SecretId }).catch(() => {});

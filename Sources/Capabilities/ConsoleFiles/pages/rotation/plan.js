@@ -139,9 +139,9 @@ export function planQuestions() {
     fill(administratorHint, hint.join(" "));
   }
 
-  /** @param {string} failure The text of a failed check. */
-  function showAfter(failure) {
-    if (/(Network|Connection) failed/.test(failure)) fields.host.hidden = fields.tls.hidden = false;
+  /** @param {string} [failedStage] The stage at which a check has failed. */
+  function showAfter(failedStage) {
+    if (["network", "connection"].includes(failedStage)) fields.host.hidden = fields.tls.hidden = false;
   }
 
   const read = () => ({

@@ -112,7 +112,7 @@ export async function openSetup(SecretId) {
       summary.scrollIntoView({ block: "nearest" });
     } catch (error) {
       if (!dialog.open) return say(`${error.message} ${error.warning ?? ""}`);
-      questions.showAfter(error.message);
+      questions.showAfter(error.failedStage);
       fill(outcome, error.view ?? problem(error), error.warning && notice("warn", error.warning));
       outcome.scrollIntoView({ block: "nearest" });
     } finally {

@@ -161,7 +161,7 @@ function progress(secret, rotation) {
   const error = Events.findLast((event) => event.VersionId === VersionId && event.Kind === "stepFailed");
   const isSet = passwordSet?.VersionId === VersionId;
   const content = [
-    error && errorText(error.Detail),
+    error && errorText(error),
     h("p", isSet ? "The function has set the new password, but the secret's current value is still the old one." : "The old value is still current."),
     State === "failing" && h("small", `${count(Failures, "attempt")} failed. The next retry is `, ago(rotation.NextTryDate), "."),
     !secret.DeletedDate && h(".row", controls(secret, rotation, isSet)),
