@@ -2,6 +2,7 @@ internal import AWSClient
 internal import CommandLine
 internal import Crypto
 internal import JSON
+internal import RotationClient
 
 /// A function invocation that this runner has claimed from the cluster.
 struct ClaimedInvocation: Sendable {
@@ -21,6 +22,8 @@ struct ClaimedInvocation: Sendable {
     let isVersionForeign: Bool
     /// The versions that have lost AWSPENDING, and whose password the database may have.
     let abandonedVersionIDs: [String]
+    /// The only login that the step may use; nil if the rotation is not bound.
+    let boundLogin: BoundLogin?
     let credentials: AccessCredentials
     let claimDeadline: ContinuousClock.Instant
 
@@ -42,6 +45,8 @@ struct ClaimedInvocation: Sendable {
             let memory = function["MemorySize"]?.integer(in: 1...1 << 20),
             let keyID = key["AccessKeyId"]?.text, let secret = key["SecretAccessKey"]?.text
         else { return nil }
+        boundLogin = json["BoundLogin"].flatMap { BoundLogin($0) }
+        guard boundLogin != nil || json["BoundLogin"] == nil else { return nil }
         self.id = id
         self.payload = payload
         self.functionName = name

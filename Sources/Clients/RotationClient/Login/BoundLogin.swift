@@ -8,9 +8,6 @@ package import JSON
 package struct BoundLogin: Equatable, Sendable {
     package enum Part: String, CaseIterable, Sendable {
         case engine, server, user, tls, administrator
-
-        /// How a sentence names the part.
-        package var label: String { self == .tls ? "TLS mode" : rawValue }
     }
 
     /// The longest user name and administrator's ID.
@@ -83,6 +80,11 @@ package struct BoundLogin: Equatable, Sendable {
     private static func areValid(_ texts: String?...) -> Bool {
         texts.allSatisfy { $0.map { (1...textBytesMax).contains($0.utf8.count) } ?? true }
     }
+}
+
+extension [BoundLogin.Part] {
+    /// Names the parts in a sentence, as in "server and TLS mode".
+    package var labels: String { map { $0 == .tls ? "TLS mode" : $0.rawValue }.joined(separator: " and ") }
 }
 
 /// The form in which Conclave's operations carry a binding. Every member is a string.

@@ -102,7 +102,7 @@ package struct LoginShape: Equatable, Sendable {
             throw LoginRefusal(.engine, "Nothing says which kind of server the password is for.")
         }
         guard server == nil || form == .password || parts.writtenServer == writtenServer else {
-            throw Self.changed("server")
+            throw Self.changedServer
         }
         guard server ?? parts.server != nil else {
             let cause = parts.writtenServer ?? writtenServer == nil ? "no host" : "a socket or several hosts"
@@ -137,6 +137,8 @@ package struct LoginShape: Equatable, Sendable {
 
     private static let notAnObject = LoginRefusal(.form, "The secret does not hold a JSON object.")
 
+    package static let changedServer = changed("server")
+
     private static func changed(_ part: String) -> LoginRefusal {
         LoginRefusal(.form, "The login's \(part) has changed since the rotation was set up.")
     }
@@ -149,7 +151,7 @@ package struct LoginShape: Equatable, Sendable {
         let login = try read(value)
         if form == .password {
             let parts = try sources.parts(in: siblings)
-            guard parts.writtenServer == writtenServer else { throw Self.changed("server") }
+            guard parts.writtenServer == writtenServer else { throw Self.changedServer }
             guard user(of: parts) == user else { throw Self.changed("user") }
             guard parts.database ?? (sources.names[.dbname] == nil ? database : nil) == database else {
                 throw Self.changed("database")

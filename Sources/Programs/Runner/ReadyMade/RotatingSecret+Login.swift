@@ -16,11 +16,6 @@ extension RotatingSecret {
         }
     }
 
-    func login(in value: SecretBytes) throws(FunctionFailure) -> DatabaseLogin {
-        let shape = try shape
-        do { return try shape.read(value) } catch { throw failure(error, shape) }
-    }
-
     func currentLogin() async throws -> DatabaseLogin { try login(in: try await currentBytes()) }
 
     func writing(user: String?, password: SecretBytes, into value: SecretBytes) throws(FunctionFailure) -> SecretBytes {
@@ -90,12 +85,12 @@ extension RotatingSecret {
         return request
     }
 
-    private var name: String {
+    var name: String {
         ARN(secretID)?.resource(after: "secret:").map { String($0.dropLast("-AbCdEf".count)) } ?? secretID
     }
 
     /// The command plans again by itself only for a function that has a shape.
-    private func failure(_ refusal: LoginRefusal, _ shape: LoginShape) -> FunctionFailure {
+    func failure(_ refusal: LoginRefusal, _ shape: LoginShape) -> FunctionFailure {
         let command = "conclave secret rotate \(name)" + (shape.variables.isEmpty ? " --yes" : "")
         return .configuration("\(refusal.message) Correct that, or set the rotation up again with '\(command)'.")
     }

@@ -33,7 +33,7 @@ struct ValkeyStrategy: LoginStrategy {
         let current = try secret.login(in: value)
         var request = try secret.helperRequest(action, engine: "valkey", users: "single", current: current)
         if !secret.invocation.isDryRun,
-            let pending = try await secret.pendingValue().flatMap({ try? secret.login(in: $0) })
+            let pending = try secret.pendingLogin(in: try await secret.pendingValue(), beside: current)
         {
             request.set("pending", pending.object.json)
         }
@@ -44,7 +44,7 @@ struct ValkeyStrategy: LoginStrategy {
                     .object([JSONMember(name: "password", value: .secret($0))])
                 }))
         if let administrator = try await secret.administrator(of: current) { request.setAdministrator(administrator) }
-        return try await helper.send(request.text, for: secret.invocation)
+        return try await secret.send(request, about: current, to: helper)
             .adding(note: action == "test" ? nil : secret.staleMemberNote(for: value))
     }
 
