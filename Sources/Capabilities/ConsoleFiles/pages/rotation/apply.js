@@ -1,8 +1,9 @@
-// Applies a rotation's set-up: registers the function, has it checked, and switches the secret to it.
+// Applies a rotation's set-up: registers the function, has it checked, binds the login, and starts.
 
 import { forgetRights, missingRight } from "../api/rights.js";
-import { secrets } from "../api/services.js";
+import { conclave, secrets } from "../api/services.js";
 import { createFunction, creationNeeds, deleteFunction, findFunction, functionName } from "./lambda.js";
+import { endsCopies } from "./plan.js";
 import { arnOf } from "./role.js";
 import { rotate } from "./schedule-editor.js";
 
@@ -23,13 +24,55 @@ import { rotate } from "./schedule-editor.js";
  * @property {Creation} [creation] The function to register.
  * @property {LambdaFunction} existing The function to use, unless there is one to register.
  * @property {string} [replaced] The name of a function to delete after the switch.
+ * @property {object} [binding] The planned login, to bind together with the function.
  * @property {boolean} checks Whether `verify` checks the login.
  * @property {(fn: LambdaFunction) => Promise<void>} verify Throws to prevent the switch.
- * @property {object} rules Members of the RotateSecret request.
+ * @property {{ RotateImmediately?: boolean }} rules Members of the RotateSecret request.
  */
 
 /** The errors after which the request may still take effect. */
 const UNCERTAIN = ["NoAnswer", "InternalServiceError"];
+
+/**
+ * Returns the plan of a rotation with the given function. A caller who may not read the value only learns how many
+ * copies it has.
+ * @param {Secret} secret
+ * @param {string | undefined} FunctionName
+ * @param {boolean} [Force] Records in the audit trail which copies the rotation ends.
+ * @returns {Promise<import("./plan.js").Plan | undefined>}
+ */
+export async function planWith({ ARN }, FunctionName, Force) {
+  if (!FunctionName) return undefined;
+  if (!(await missingRight(["secretsmanager:GetSecretValue", ARN]))) {
+    try {
+      return await conclave("PlanRotation", { SecretId: ARN, FunctionName, Force });
+    } catch (/** @type {any} */ error) {
+      // The value's KMS key can be closed to the caller.
+      if (!["AccessDenied", "DecryptionFailure"].includes(error.code)) throw error;
+    }
+  }
+  if (await missingRight(["conclave:DescribeRotation", ARN])) return undefined;
+  const { CopyCount } = await conclave("DescribeRotation", { SecretId: ARN, CountCopies: true });
+  return { Status: "unchanged", UnreadableCopies: CopyCount };
+}
+
+/**
+ * Calls RotateSecret, unless that would now rotate an unconfirmed login or end a copy of the login.
+ * @param {Secret} secret
+ * @param {{ RotationLambdaARN?: string, RotateImmediately?: boolean }} members
+ * @param {boolean} [isForced] Lets copies end.
+ */
+export async function rotateAsPlanned(secret, members, isForced) {
+  const fn = members.RotationLambdaARN ?? secret.RotationLambdaARN;
+  const plan = members.RotateImmediately === false ? undefined : await planWith(secret, fn, isForced);
+  if (plan?.Login && plan.Status !== "unchanged") {
+    throw new Error(`Nothing was rotated. ${plan.Refusal?.Message ?? "The login has changed."} Open the set-up to see the plan.`);
+  }
+  if (endsCopies(plan) && !isForced) {
+    throw new Error("Nothing was rotated, since copies of the login would stop working. Save without rotating; Rotate now then names them.");
+  }
+  await rotate(secret.ARN, members);
+}
 
 /**
  * @param {Secret} secret
@@ -72,14 +115,19 @@ async function removeUnused({ ARN }, name) {
  * @param {Setup} setup
  */
 export async function applySetup(secret, setup) {
-  const { creation, existing, replaced, verify, rules } = setup;
+  const { creation, existing, replaced, binding, checks, verify, rules } = setup;
   await refuseWithoutRights(secret, setup);
   const fn = creation ? await createFunction(creation) : existing;
   let isSent = false;
   try {
     await verify(fn);
     isSent = true;
-    await rotate(secret.ARN, { RotationLambdaARN: fn.FunctionArn, ...rules });
+    if (binding) {
+      await conclave("BindLogin", { SecretId: secret.ARN, FunctionName: fn.FunctionArn, Login: binding });
+      secret.RotationLambdaARN = fn.FunctionArn;
+    }
+    const members = { RotationLambdaARN: fn.FunctionArn, ...rules };
+    await (checks || creation ? rotate(secret.ARN, members) : rotateAsPlanned(secret, members));
   } catch (/** @type {any} */ error) {
     const mayBeInUse = isSent && UNCERTAIN.includes(error.code);
     if (creation && !mayBeInUse) error.warning = await removeUnused(secret, fn.FunctionName);

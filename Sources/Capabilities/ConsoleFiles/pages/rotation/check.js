@@ -32,10 +32,10 @@ export const checkNeeds = (secret, functionARN) => [["conclave:TestRotation", se
 
 /**
  * Starts a check and returns the version ID that its events carry. Without `FunctionName`, checks the secret's current
- * function.
+ * function. `Login` is a planned binding, which the check accepts in place of the present one.
  */
-export async function startCheck(secret, FunctionName) {
-  return (await conclave("TestRotation", { SecretId: secret.ARN, FunctionName, WhileFailing: "Check" })).VersionId;
+export async function startCheck(secret, FunctionName, Login) {
+  return (await conclave("TestRotation", { SecretId: secret.ARN, FunctionName, Login, WhileFailing: "Check" })).VersionId;
 }
 
 /** Returns a check's final event, or undefined while the check is still running. */
@@ -72,9 +72,9 @@ function remedy(error, secret, fn, again) {
  * Checks the login with the function `fn`, and shows the progress in `place`, which is part of a form. Throws unless a
  * rotation can succeed; the error may have a `view` to show. Gives up once `isWanted` returns false.
  */
-export async function checkLogin(secret, fn, place, isWanted) {
+export async function checkLogin(secret, fn, binding, place, isWanted) {
   const SecretId = secret.ARN;
-  const version = await startCheck(secret, fn.FunctionName).catch((error) => {
+  const version = await startCheck(secret, fn.FunctionName, binding).catch((error) => {
     throw Object.assign(error, { view: remedy(error, secret, fn, () => place.closest("form").requestSubmit()) });
   });
   fill(place, notice("", "Checking. No password changes meanwhile."));

@@ -11,6 +11,8 @@ import { secretField } from "./secret-field.js";
 /** Leaves room for the role name, which appends "@" and the region and is limited to 64 characters. */
 const PROPOSED_NAME_LENGTH = 40;
 
+const LOGIN_HANDLER = /^conclave\.(valkey|\w+-single-user|\w+-alternating-users)$/;
+
 const text = (control) => control.value.trim();
 const withValues = (variables) => Object.fromEntries(Object.entries(variables).filter(([, value]) => value));
 
@@ -79,7 +81,13 @@ function existingPart(functions) {
     return fn;
   }
 
-  return { content: field("Function", choice, hint), find };
+  /** Returns the chosen name, unless that function is known to rotate no application's database login. */
+  function loginFunction() {
+    const handler = functions.find((fn) => fn.FunctionName === text(choice))?.Handler;
+    return ((!handler || LOGIN_HANDLER.test(handler)) && text(choice)) || undefined;
+  }
+
+  return { content: field("Function", choice, hint), find, loginFunction };
 }
 
 /** Proposes an unused function name based on the secret's name. */
@@ -128,20 +136,27 @@ export async function functionForm(secret) {
 
   function passwordSettings() {
     const variables = withValues({ PASSWORD_LENGTH: length.value, EXCLUDE_CHARACTERS: excluded.value, EXCLUDE_PUNCTUATION: isPlain.checked && "true" });
-    return kind.value !== "url" && Object.keys(variables).length ? variables : undefined;
+    return !["url", "existing"].includes(kind.value) && Object.keys(variables).length ? variables : undefined;
   }
 
   function creation(members, variables) {
     return { role: text(role), rotating: [secret.Name], variables: { ...variables, ...passwordSettings() }, ...members };
   }
 
-  function readPlan({ Function: fn, ReplacedFunction: replaced }) {
-    if (!fn) return { existing: { FunctionArn: secret.RotationLambdaARN }, checks: false };
-    return { creation: creation({ name: fn.Name, kind: fn.Kind, reading: fn.Reads, isPlanned: true }, fn.Variables), replaced, checks: true };
+  const namedFunction = () => parts[kind.value]?.loginFunction?.();
+
+  async function readPlan({ Status, Login, Function: fn, ReplacedFunction: replaced, Binding }) {
+    const isNew = Status === "ready";
+    const planned = { checks: isNew, binding: isNew ? Binding : undefined };
+    if (kind.value) return { ...planned, existing: await parts.existing.find(), checks: isNew || (!Login && !skipsCheck.checked) };
+    if (!fn) return { ...planned, existing: { FunctionArn: secret.RotationLambdaARN, FunctionName: functionName(secret.RotationLambdaARN) } };
+    return { ...planned, creation: creation({ name: fn.Name, kind: fn.Kind, reading: fn.Reads, isPlanned: true }, fn.Variables), replaced };
   }
 
+  const usesPlan = () => !kind.value || Boolean(namedFunction());
+
   async function read(plan) {
-    if (!kind.value) return readPlan(plan);
+    if (usesPlan()) return readPlan(plan);
     const [part, checks] = [parts[kind.value], !skipsCheck.checked];
     if (part.find) return { existing: await part.find(), checks };
     const { variables, reading = [] } = part.read();
@@ -150,5 +165,5 @@ export async function functionForm(secret) {
   }
 
   draw();
-  return { element: [field("New values", kind), content], settings, usesPlan: () => !kind.value, dropPlan, passwordSettings, read };
+  return { element: [field("New values", kind), content], settings, usesPlan, namedFunction, dropPlan, passwordSettings, read };
 }

@@ -22,6 +22,9 @@ import { secretField } from "./secret-field.js";
  * @property {string} Status
  * @property {{ Code: string, Message: string, Members?: string[] }} [Refusal]
  * @property {Login} [Login]
+ * @property {object} [Binding] The input of BindLogin.
+ * @property {Login} [FormerLogin] The confirmed login, if the planned one differs from it.
+ * @property {number} [UnreadableCopies]
  * @property {string[]} [Copies]
  * @property {string[]} [Notes]
  * @property {{ Kind: string, Variables: Record<string, string> }} [Function]
@@ -42,8 +45,8 @@ const MAPPING_ADVICE =
   "see docs/use/run.md#map-variables.";
 
 /** @param {Plan} plan */
-function essence({ Status, Login, Copies, Function: fn }) {
-  return JSON.stringify([Status, Login, Copies, fn?.Kind, Object.entries(fn?.Variables ?? {}).sort()]);
+function essence({ Status, Login, Binding, FormerLogin, Copies, UnreadableCopies, Function: fn }) {
+  return JSON.stringify([Status, Login, Binding, FormerLogin, Copies, UnreadableCopies, fn?.Kind, Object.entries(fn?.Variables ?? {}).sort()]);
 }
 
 /**
@@ -51,6 +54,16 @@ function essence({ Status, Login, Copies, Function: fn }) {
  * @param {Plan | undefined} other
  */
 export const isSamePlan = (one, other) => Boolean(one && other && essence(one) === essence(other));
+
+/** @param {Plan} [plan] */
+export const endsCopies = (plan) => Boolean(plan?.Copies?.length || plan?.UnreadableCopies);
+
+/** @param {Login} login */
+function formerLoginNotice({ User, Server, Tls, Administrator }) {
+  const parts = [`${User} at ${Server}`, Tls === "off" && "without TLS", Administrator && `managed by ${Administrator}`];
+  const text = `Until now: ${parts.filter(Boolean).join(", ")}. Any writer of the secret can have changed that.`;
+  return notice("warn", "This is another login than the one that was confirmed.", h("p", text));
+}
 
 /** @param {Login} login */
 function loginFacts({ Engine, Server, Database, User, OtherUser, Administrator, Tls, Changes }) {
@@ -68,7 +81,7 @@ function loginFacts({ Engine, Server, Database, User, OtherUser, Administrator, 
 function outageNotice({ LoginsCanFail }) {
   const [tone, title, text, lockout] = LoginsCanFail
     ? ["warn", "Logins can fail during a rotation.", "The old password stops working at once.", "a rotation"]
-    : ["", "No login fails during a rotation.", "The old password works until the next one.", "the second rotation"];
+    : ["", "The old password works until the next rotation.", "", "the second rotation"];
   const restart = ` A program that reads the secret only once is locked out by ${lockout}. Start it with `;
   return notice(tone, title, h("p", text, restart, h("code", "conclave run --restart"), "."));
 }
@@ -81,12 +94,13 @@ function copiesNotice(copies) {
 }
 
 /** @param {Plan} plan */
-export function planView({ Status, Refusal, Login, Copies = [], Notes = [] }) {
+export function planView({ Status, Refusal, Login, FormerLogin, Copies = [], Notes = [] }) {
   const title =
     Refusal?.Code !== "copies" && Refusal && (REFUSAL_TITLES[Refusal.Code] ?? "The plan needs your answer.");
   return [
     title && notice("warn", title, h("p", Refusal.Message), Refusal.Code === "form" && h("p", MAPPING_ADVICE)),
     Copies.length > 0 && copiesNotice(Copies),
+    FormerLogin && formerLoginNotice(FormerLogin),
     Login && [loginFacts(Login), !Refusal && outageNotice(Login)],
     Status === "unchanged" && !Login && h("p", "The secret gets its new values in the same way as before."),
     Status === "noLogin" && h("p", "The value is not an application's database login. Choose how it gets new values."),
@@ -131,7 +145,7 @@ export function planQuestions() {
     if (!Login?.TakesAdministrator) return;
     fields.administrator.hidden = false;
     const reason = Login.LoginsCanFail
-      ? "Recommended: with the login of a user who may create users, two users take turns and no login fails."
+      ? "Recommended: with the login of a user who may create users, two users take turns, and the old password keeps working."
       : "Needed only if the user may not change its own password.";
     const later = "You can add it later, on the secret's Rotation tab.";
     const format = "The secret holds that login as a URL, or as JSON with engine, host, username and password.";

@@ -4,15 +4,15 @@ import { parseARN } from "../api/arn.js";
 import { conclave, secrets } from "../api/services.js";
 import { session } from "../api/session.js";
 import { isReplica, withState } from "../secrets/badges.js";
-import { button, changed, openDialog, say } from "../ui/actions.js";
+import { ask, button, changed, openDialog, say } from "../ui/actions.js";
 import { fill, h, notice } from "../ui/dom.js";
 import { form, submitButton } from "../ui/forms.js";
 import { address, fold } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
-import { applySetup } from "./apply.js";
+import { applySetup, planWith, rotateAsPlanned } from "./apply.js";
 import { checkLogin } from "./check.js";
 import { functionForm } from "./function-form.js";
-import { isSamePlan, planQuestions, planView } from "./plan.js";
+import { endsCopies, isSamePlan, planQuestions, planView } from "./plan.js";
 import { arnOf } from "./role.js";
 import { knownRunners, runnerNotice } from "./runners.js";
 import { scheduleEditor } from "./schedule-editor.js";
@@ -32,6 +32,17 @@ export function chooseSecret() {
   openDialog("Which secret?", (close) => form(name.element, [submitButton("Next"), button("Cancel", close)], () => openSetup(name.read()).then(close)));
 }
 
+/** Asks before a manual rotation. A login that has changed needs the set-up, and copies that would end are named. */
+export async function rotateNow(secret) {
+  const plan = await planWith(secret, secret.RotationLambdaARN);
+  if (plan?.Login && plan.Status !== "unchanged") return openSetup(secret.ARN);
+  const isForced = endsCopies(plan);
+  const question = isForced
+    ? { content: [planView(plan), h("p", "Rotate anyway only after a leak.")], label: "Rotate and end the copies", tone: "bad" }
+    : { content: h("p", "The secret gets a new value. Applications that keep the old one must read it again."), label: "Rotate" };
+  ask({ title: "Rotate now?", ...question, change: () => rotateAsPlanned(secret, {}, isForced), done: "The rotation has begun." });
+}
+
 async function rotatableSecret(SecretId) {
   const [secret] = await withState([await secrets("DescribeSecret", { SecretId })]);
   if (secret.DeletedDate) throw new Error("This secret is scheduled for deletion. Restore it first.");
@@ -43,7 +54,7 @@ async function rotatableSecret(SecretId) {
 async function loadPlan(secret, request) {
   const plan = await conclave("PlanRotation", request);
   // A promoted replica still refers to a function in another region, which cannot be kept.
-  if (plan.Status !== "unchanged" || !secret.RotationLambdaARN || parseARN(secret.RotationLambdaARN).region === session.region) return plan;
+  if (plan.Status !== "unchanged" || request.FunctionName || !secret.RotationLambdaARN || parseARN(secret.RotationLambdaARN).region === session.region) return plan;
   const Message = "This rotation was set up in another region. Choose the engine to set it up here, or rotate in another way.";
   return { ...plan, Status: "refused", Refusal: { Code: "engine", Message } };
 }
@@ -59,7 +70,7 @@ export async function openSetup(SecretId) {
   /** The plan on display, and the request that it answers. There is no plan after an error. */
   let plan, request;
 
-  const readRequest = () => ({ SecretId: secret.ARN, ...questions.read(), PasswordSettings: kinds.passwordSettings() });
+  const readRequest = () => ({ SecretId: secret.ARN, FunctionName: kinds.namedFunction(), ...questions.read(), PasswordSettings: kinds.passwordSettings() });
   const isOutdated = () => JSON.stringify(readRequest()) !== JSON.stringify(request);
   const canApply = () => !kinds.usesPlan() || (["ready", "unchanged"].includes(plan?.Status) && !isOutdated());
 
@@ -74,8 +85,9 @@ export async function openSetup(SecretId) {
     const [old, asked] = [plan, readRequest()];
     try {
       plan = await loadPlan(secret, asked);
-      fill(summary, planView(plan), plan.Login && runnerNotice(runners ?? (!plan.HasRunner && NO_RUNNERS), { name: plan.Function?.Name }));
-      questions.showFor(plan);
+      const isOtherKind = asked.FunctionName && !plan.Login && !plan.Refusal;
+      fill(summary, !isOtherKind && planView(plan), plan.Login && runnerNotice(runners ?? (!plan.HasRunner && NO_RUNNERS), { name: plan.Function?.Name }));
+      if (!isOtherKind) questions.showFor(plan);
     } catch (error) {
       plan = undefined;
       fill(summary, problem(error));
@@ -92,9 +104,10 @@ export async function openSetup(SecretId) {
 
   async function apply() {
     await confirmPlan();
+    if (kinds.usesPlan() && plan.Status === "ready" && !plan.HasRunner) throw new Error("Nothing was changed, since no runner can check the login.");
     const [setup, rules] = [await kinds.read(plan), schedule.read()];
     async function verify(fn) {
-      if (setup.checks) await checkLogin(secret, fn, outcome, () => dialog.open).then(confirmPlan);
+      if (setup.checks) await checkLogin(secret, fn, setup.binding, outcome, () => dialog.open).then(confirmPlan);
       if (!dialog.open) throw new Error("The set-up was cancelled.");
     }
     const warning = await applySetup(secret, { ...setup, rules, verify });
@@ -123,10 +136,11 @@ export async function openSetup(SecretId) {
   const planned = h(".stack", summary, questions.element);
   await updatePlan();
   const hasLogin = plan?.Status !== "noLogin";
+  const whyNoPlan = !hasLogin && planView(plan);
   if (!hasLogin) kinds.dropPlan();
   const content = [
-    secret.RotationState === "paused" && notice("warn", "A rotation is paused midway.", h("p", "It continues as soon as you save.")),
-    hasLogin ? [planned, fold("Rotate in another way", kinds.element)] : [planView(plan), kinds.element],
+    secret.RotationState === "paused" && notice("", "A rotation is paused midway.", h("p", "It continues as soon as you save.")),
+    hasLogin ? [planned, fold("Rotate in another way", kinds.element)] : [whyNoPlan, kinds.element, planned],
     schedule.element,
     fold("More settings", kinds.settings),
   ];

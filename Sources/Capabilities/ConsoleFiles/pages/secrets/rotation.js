@@ -4,12 +4,13 @@ import { parseARN } from "../api/arn.js";
 import { missingRight } from "../api/rights.js";
 import { conclave, secrets } from "../api/services.js";
 import { session } from "../api/session.js";
+import { rotateAsPlanned } from "../rotation/apply.js";
 import { checkNeeds, errorText, resultNotice, startCheck } from "../rotation/check.js";
 import { functionName } from "../rotation/lambda.js";
 import { knownRunners, runnerNotice } from "../rotation/runners.js";
 import { rotate, scheduleEditor } from "../rotation/schedule-editor.js";
 import { inWords } from "../rotation/schedule.js";
-import { openSetup } from "../rotation/setup.js";
+import { openSetup, rotateNow } from "../rotation/setup.js";
 import { asRotation, clusterPauseNotice, stateBadge } from "../rotation/state.js";
 import { ask, button, changeButton } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
@@ -84,7 +85,7 @@ function settingsCard(secret, rotation) {
   }
   // The API rejects these actions while a rotation is in progress.
   const actions = !rotation.VersionId && [
-    button("Rotate now", () => rotateNow(secret), { tone: "primary", needs }),
+    button("Rotate now", () => rotateNow({ ...secret, RotationLambdaARN: functionARN }), { tone: "primary", needs }),
     checkButton(secret, rotation),
     button("Edit schedule", () => editSchedule(secret, rotation), { needs }),
     toSetup("Change set-up"),
@@ -102,19 +103,14 @@ function settingsCard(secret, rotation) {
   return card("Rotation", secret.isEditable && actions, settings, limit("rotate this secret or change its rotation"));
 }
 
-function rotateNow(secret) {
-  const content = h("p", "The secret gets a new value. Applications that keep the old one must read it again.");
-  ask({ title: "Rotate now?", content, label: "Rotate", change: () => rotate(secret.ARN), done: "The rotation has begun." });
-}
-
 async function editSchedule(secret, rotation) {
   const editor = await scheduleEditor(rotation, { rotatesNow: false });
-  ask({ title: "Edit the schedule", content: editor.element, change: () => rotate(secret.ARN, editor.read()), done: "The schedule is saved." });
+  ask({ title: "Edit the schedule", content: editor.element, change: () => rotateAsPlanned(secret, editor.read()), done: "The schedule is saved." });
 }
 
 async function turnOnAgain(secret, rotation) {
   const editor = await scheduleEditor(rotation, { rotatesNow: !rotation.LastRotatedDate });
-  const change = () => rotate(secret.ARN, { RotationLambdaARN: rotation.RotationLambdaARN, ...editor.read() });
+  const change = () => rotateAsPlanned(secret, { RotationLambdaARN: rotation.RotationLambdaARN, ...editor.read() });
   ask({ title: "Turn on rotation again", content: editor.element, label: "Turn on rotation", change, done: "Rotation is on." });
 }
 
