@@ -48,6 +48,7 @@ package struct NewFunction {
     }
 
     private var path: String { "/" + name.percentEncoded }
+    private var followers: [LoginFollowers.Secret] { (try? LoginShape(variables: variables))?.followers?.secrets ?? [] }
 
     /// Returns the function that has this name already, if any.
     package func existing(using client: APIClient) async throws -> FunctionView? {
@@ -61,7 +62,7 @@ package struct NewFunction {
         do {
             let role =
                 if let role { role } else {
-                    try await generatedRole.create(rotating: rotatedSecrets, reading: readSecrets)
+                    try await generatedRole.create(rotating: rotatedSecrets, reading: readSecrets, followers: followers)
                 }
             let view = FunctionView(try await client.lambda(.POST, body: requestBody(role: role)).successBody())
             do { try await addInvokePermission(using: client).successBody() } catch {
@@ -87,7 +88,7 @@ package struct NewFunction {
         else {
             throw ClientFailure("another function is called '\(name)'; delete it, or choose one with --function")
         }
-        _ = try await generatedRole.create(rotating: rotatedSecrets, reading: readSecrets)
+        _ = try await generatedRole.create(rotating: rotatedSecrets, reading: readSecrets, followers: followers)
         let permission = try await addInvokePermission(using: client)
         // A conflict means that the permission exists.
         if permission.status != 409 { try permission.successBody() }

@@ -27,7 +27,7 @@ package struct RotationRole {
     /// Creates or updates the role and its policy.
     ///
     /// - Returns: The role's ARN.
-    func create(rotating: [String], reading: [String]) async throws -> String {
+    func create(rotating: [String], reading: [String], followers: [LoginFollowers.Secret]) async throws -> String {
         // An existing role is left over from an interrupted command, and is reused.
         try await client.iam(
             "CreateRole", ["RoleName": name, "Path": Self.path, "AssumeRolePolicyDocument": Self.trustPolicy],
@@ -40,7 +40,7 @@ package struct RotationRole {
         for name in Set(rotating + reading) { secretARNs[name] = try await self.arn(ofSecret: name) }
         let policy = RotationRolePolicy(
             function: function, partition: arn.partition, region: client.settings.region, account: arn.account,
-            rotating: rotating, reading: reading, secretARNs: secretARNs)
+            rotating: rotating, reading: reading, followers: followers, secretARNs: secretARNs)
         try await client.iam(
             "PutRolePolicy", ["RoleName": name, "PolicyName": Self.policyName, "PolicyDocument": policy.document])
         return arn.description

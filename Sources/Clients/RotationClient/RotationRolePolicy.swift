@@ -29,13 +29,14 @@ package struct RotationRolePolicy {
     private let account: String
     private let rotating: [String]
     private let reading: [String]
+    private let followerARNs: [String]
     private let secretARNs: [String: String]
 
     /// - Parameter rotating: Names, patterns or ARNs, as in `reading`.
     /// - Parameter secretARNs: The ARN of each of those that is known to be an existing secret.
     package init(
         function: String, partition: String, region: String, account: String, rotating: [String], reading: [String],
-        secretARNs: [String: String]
+        followers: [LoginFollowers.Secret] = [], secretARNs: [String: String]
     ) {
         self.function = function
         self.partition = partition
@@ -43,6 +44,7 @@ package struct RotationRolePolicy {
         self.account = account
         self.rotating = rotating
         self.reading = reading
+        followerARNs = followers.map { $0.arn(partition: partition, region: "*", account: account) }
         self.secretARNs = secretARNs
     }
 
@@ -59,7 +61,8 @@ package struct RotationRolePolicy {
             grants.append(
                 Grant(actions: Self.reads + Self.writes, resources: namePatterns, condition: .rotatedBy(functionARN)))
         }
-        return document(grants + [keyGrant(.viaServiceFor(replicaPatterns(rotating + reading) + namePatterns))])
+        let patterns = replicaPatterns(rotating + reading) + followerARNs + namePatterns
+        return document(grants + [keyGrant(.viaServiceFor(patterns))])
     }
 
     /// Only the statements that name the secrets, for a role that exists already.
@@ -70,8 +73,8 @@ package struct RotationRolePolicy {
 
     private var secretGrants: [Grant] {
         [
-            Grant(actions: Self.reads, resources: resources(rotating + reading)),
-            Grant(actions: Self.writes, resources: resources(rotating)),
+            Grant(actions: Self.reads, resources: resources(rotating + reading) + followerARNs),
+            Grant(actions: Self.writes, resources: resources(rotating) + followerARNs),
         ]
     }
 

@@ -113,6 +113,7 @@ struct RunnerLoop: Sendable {
             // Nodes of release 0.13.0 read both flags, and later ones only the second.
             json.member("SupportsRevisions", true)
             json.member("SupportsLoginShapes", true)
+            json.member("SupportsFollowers", true)
             json.member("Runner", cluster.settings.sessionName)
             if !functionNames.isEmpty { json.member("Functions", value: .array(functionNames.map(JSONValue.string))) }
         }

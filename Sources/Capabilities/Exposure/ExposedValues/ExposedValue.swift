@@ -120,6 +120,9 @@ extension ExposureQueries {
         let login = try openPersonalLogin(arn, accessed)
         var history = try valueHistory(of: arn)
         if let key = secretKey(of: arn) { history?.logins = try store.rotations.loginHistory(of: key) }
+        if let own = history, let owner = try owner(ofFollower: arn) {
+            history = try self.history(own, following: owner)
+        }
         var value = history.flatMap { ExposedValue(accessed, of: $0, comparesValues: comparesValues) }
         // The first version of a personal login has only its user name, which every later one repeats.
         if value?.state == .partlyChanged, accessed.versionIDs.isEmpty, try loginKind(of: arn) == .personal {

@@ -9,6 +9,7 @@ extension ExposureQueries {
     /// Returns nil for a parameter, and for a secret whose function, if any, changes no password elsewhere.
     func loginKind(of arn: String) throws -> LoginKind? {
         try store.environment.read { txn in try login(arn, in: txn)?.kind }
+            ?? owner(ofFollower: arn).map { _ in .shared }
     }
 
     func login(_ arn: String, in txn: borrowing ReadTransaction) throws -> (

@@ -16,14 +16,15 @@ enum Rotatability: Sendable {
     case held(reason: String)
     case impossible(reason: String)
 
-    /// Applies the holds of scheduled rotations.
+    /// Applies the holds of scheduled rotations. For a follower, the answer is about its owner.
     init(of arn: String, _ services: Services) throws {
         let store = services.state.store
         guard let key = store.exposure.secretKey(of: arn) else {
             self = .impossible(reason: "it is a parameter")
             return
         }
-        guard let record = try store.secrets.record(at: SecretAddress(key: key)), record.deletion == nil else {
+        let owner = try store.exposure.owner(ofFollower: arn)?.record
+        guard let record = try owner ?? store.secrets.record(at: SecretAddress(key: key)), record.deletion == nil else {
             self = .impossible(reason: "it is scheduled for deletion")
             return
         }

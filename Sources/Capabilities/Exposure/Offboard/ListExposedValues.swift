@@ -28,6 +28,8 @@ struct ListExposedValues: AdminQuery {
         var lastSeen: String
         /// Why the cluster cannot rotate the value now; nil if it can.
         let notRotatableReason: String?
+        /// The secret whose rotation replaces this value; nil unless the value is a follower.
+        var ownerArn: String?
         /// True if only a rotation ends the access; otherwise nil.
         var isPersonalLogin: Bool?
         /// True for one of the ``AssumedLogins`` that no record shows; otherwise nil.
@@ -202,6 +204,9 @@ struct ListExposedValues: AdminQuery {
                 Value(
                     arn: value.arn, account: value.account.description, name: value.name, state: value.state,
                     lastSeen: text(versions.lastAccessedAt), notRotatableReason: rotatability.notRotatableReason,
+                    ownerArn: (try? store.exposure.owner(ofFollower: arn)).map {
+                        "\(store.secrets.arn(of: $0.record))"
+                    },
                     isPersonalLogin: loginKind == .personal ? true : nil))
         }
         page.warnings = unreadableARNs.map { "The person may know \($0), which this node cannot read." }

@@ -126,9 +126,11 @@ package struct OffboardCommand: AsyncParsableCommand {
                     && (round == 1 || $0.state != .partlyChanged)
             }
             guard !values.isEmpty else { return }
-            let failures = await rotateAndWait(values.map(\.arn), by: transport)
+            var seen: Set<String> = []
+            let arns = values.map { $0.ownerArn ?? $0.arn }.filter { seen.insert($0).inserted }
+            let failures = await rotateAndWait(arns, by: transport)
             for value in values {
-                if let failure = failures[value.arn] {
+                if let failure = failures[value.ownerArn ?? value.arn] {
                     failedARNs.insert(value.arn)
                     report.failures.append("Cannot rotate \(value.name): \(failure)")
                 } else if !report.rotated.contains(value.arn) {

@@ -28,7 +28,7 @@ struct ValueHistory {
     /// A secret's name, or `ssm:` and a parameter's name.
     let name: String
     /// Oldest first.
-    let versions: [Version]
+    var versions: [Version]
     /// Nil unless this is a read-only replica.
     var primaryRegion: String?
     var isScheduledForDeletion = false

@@ -25,6 +25,8 @@ enum ReceiveInvocations: Operation {
         let waitSeconds: Int64
         /// Every supported runner sends this flag.
         let supportsLoginShapes: Bool
+        /// False for a runner of release 0.13.0, which would rotate a login and leave its followers behind.
+        let supportsFollowers: Bool
 
         init(reading members: inout Members) {
             receiptID = members.required("ReceiptId", Shapes.clientRequestToken)
@@ -33,6 +35,7 @@ enum ReceiveInvocations: Operation {
             maxResults = Int(members.optional("MaxResults", IntegerShape(range: 1...32)) ?? 1)
             waitSeconds = members.optional("WaitSeconds", IntegerShape(range: 0...20)) ?? 0
             supportsLoginShapes = members.flag("SupportsLoginShapes")
+            supportsFollowers = members.flag("SupportsFollowers")
         }
     }
 
@@ -80,17 +83,30 @@ enum ReceiveInvocations: Operation {
                 // then. Scheduled work also ends the poll, because it becomes an invocation only through a log entry
                 // from the leader's ``RotationScheduler``.
                 return try call.wait(until: .now() + .seconds(min(input.waitSeconds, waitSecondsMax))) {
-                    try $0.functions.waitingInvocations(
-                        of: call.account, functions: input.functions, limit: 1, hold: try call.rotationHold()
-                    ).first
+                    try waitingInvocations(for: input, limit: 1, call, $0).first
                 }.map { _ in Output() }
             }
         }
     }
 
+    private static func waitingInvocations(for input: Input, limit: Int, _ call: Call, _ store: StateStore) throws
+        -> [Invocation]
+    {
+        var skipped: Set<String> = []
+        while true {
+            let waiting = try store.functions.waitingInvocations(
+                of: call.account, functions: input.functions, except: skipped, limit: limit,
+                hold: try call.rotationHold())
+            let unsupported = try waiting.filter {
+                try !input.supportsFollowers && store.functions.hasFollowers($0.key.functionKey)
+            }
+            guard !unsupported.isEmpty else { return waiting }
+            skipped.formUnion(unsupported.map(\.key.function))
+        }
+    }
+
     private static func claimCommands(for input: Input, _ call: Call, _ store: StateStore) throws -> [FunctionCommand] {
-        let waiting = try store.functions.waitingInvocations(
-            of: call.account, functions: input.functions, limit: input.maxResults, hold: try call.rotationHold())
+        let waiting = try waitingInvocations(for: input, limit: input.maxResults, call, store)
         // Events of direct invocations may be large, so a response contains at most one.
         let count = waiting.prefix { $0.secret != nil }.count + 1
         return try waiting.prefix(count).map { invocation in
@@ -162,6 +178,7 @@ struct InvocationAssignment: OutputStructure {
     {
         guard let deadline = invocation.deadline, deadline > call.now else { return nil }
         guard let function else { throw .functionNotFound(invocation.key.function) }
+        var writable: [SecretARN]?
         switch invocation.purpose {
         case .pendingResult: return nil
         case .directCall(let event, _): payload = event
@@ -176,6 +193,12 @@ struct InvocationAssignment: OutputStructure {
                 try StepVersions(token: token, of: address, author: author, in: $0)
             }
             self.versions = versions
+            writable = try call.store.runQuery { store in
+                guard step == .finishSecret, !isTest, let record = try store.secrets.record(at: address) else {
+                    return [arn]
+                }
+                return try [arn] + store.rotations.followers(of: record).map(store.secrets.arn(of:))
+            }
             payload = JSONWriter.text { json in
                 json.member("Step", "\(step)")
                 json.member("SecretId", arn.description)
@@ -189,7 +212,7 @@ struct InvocationAssignment: OutputStructure {
         let claim = Session.RunnerClaim(
             account: invocation.key.account.description, number: id.invocationNumber, nonce: id.nonce)
         session = try role.session(
-            for: claim, until: deadline, rotating: invocation.secret.map(call.state.arn(of:)), call)
+            for: claim, until: deadline, rotating: writable, call)
     }
 
     func write(to json: inout JSONWriter) {
@@ -212,7 +235,10 @@ extension LambdaFunction {
 
 extension FunctionQueries {
     func function(of invocation: Invocation) throws -> LambdaFunction? {
-        try function(
-            FunctionARN(FunctionKey(account: invocation.key.account, name: invocation.key.function), in: store.scope))
+        try function(FunctionARN(invocation.key.functionKey, in: store.scope))
     }
+}
+
+extension InvocationKey {
+    var functionKey: FunctionKey { FunctionKey(account: account, name: function) }
 }

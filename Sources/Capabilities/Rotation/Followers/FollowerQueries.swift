@@ -34,11 +34,16 @@ extension RotationQueries {
     /// Returns the owner that has `follower` among its ``followers(of:)``, or would if `follower` were not deleted. For
     /// a secret that no function lists, this costs one look-up in memory.
     package func owner(ofFollower follower: SecretRecord) throws -> LoginOwner? {
+        try owners(listing: follower).first { try follows(follower, $0) }
+    }
+
+    /// Returns the owners whose functions list the secret, whatever it holds now.
+    package func owners(listing follower: SecretRecord) throws -> [LoginOwner] {
         let secret = LoginFollowers.Secret(follower)
         let rows = try store.withIndex(FollowerGroup.self) { index, _ in
             [secret, nil].flatMap { index.entries[FollowerGroup(account: follower.account, secret: $0)] ?? [] }
         }
-        for row in rows {
+        return try rows.compactMap { row in
             guard let stored = try store.get(RowKey<StoredFunction>(stored: row.key)),
                 let shape = try FollowerGroup.function(stored, at: row.key, in: store).loginShape(in: store),
                 let name = shape.followers.flatMap({ SecretName($0.owner) }),
@@ -46,11 +51,10 @@ extension RotationQueries {
                     at: SecretAddress(key: SecretKey(account: follower.account, name: name))),
                 // The row's function may be one that the owner does not use.
                 record.deletion == nil, let owner = try listing(of: record),
-                owner.shape.followers?.secrets.contains(secret) == true, try follows(follower, owner)
-            else { continue }
+                owner.shape.followers?.secrets.contains(secret) == true
+            else { return nil }
             return owner
         }
-        return nil
     }
 
     /// Returns nil unless the secret's function lists followers for it.
@@ -80,6 +84,20 @@ extension RotationQueries {
         do {
             return try store.secrets.valueCipher.plaintext(of: stored, under: try store.kms.material(of: stored.value))
         } catch is KeyFailure { return nil }
+    }
+}
+
+extension FunctionQueries {
+    package func hasFollowers(_ key: FunctionKey) throws -> Bool {
+        try function(FunctionARN(key, in: store.scope))?.loginShape(in: store)?.followers != nil
+    }
+
+    /// Returns the value of `LOGIN_COPIES` without the secrets that no longer exist; nil if none is left.
+    func existingFollowers(in variables: [String: String], of account: AccountID) throws -> String? {
+        let secrets = try (try? LoginShape(variables: variables))?.followers?.secrets.filter { secret in
+            try secret.address(in: account).flatMap(store.secrets.reference(at:)) != nil
+        }
+        return secrets?.isEmpty == false ? secrets?.map(\.description).joined(separator: ",") : nil
     }
 }
 

@@ -35,14 +35,16 @@ struct FunctionRole {
     /// Issues credentials that stop working when the runner's claim on the invocation ends, or when the runner's own
     /// access key stops working.
     ///
-    /// - Parameter secret: For a rotation step, the only secret that the credentials may change.
-    func session(for claim: Session.RunnerClaim?, until expiresAt: Timestamp, rotating secret: SecretARN?, _ call: Call)
+    /// - Parameter secrets: For a rotation step, the only secrets that the credentials may change.
+    func session(
+        for claim: Session.RunnerClaim?, until expiresAt: Timestamp, rotating secrets: [SecretARN]?, _ call: Call
+    )
         throws(APIError) -> NewSession
     {
         var session = Session(
             source, name: function.name, issuedAt: call.epochSeconds, expiresAt: expiresAt.millisecondsSince1970 / 1_000
         )
-        session.policy = secret.map(Self.policy)
+        session.policy = secrets.map(Self.policy)
         session.runnerClaim = claim
         return try NewSession(session, in: function.account.description, call)
     }
@@ -57,13 +59,10 @@ struct FunctionRole {
         var functionCall = try impersonating(call)
         // A function's own calls are local.
         functionCall.failover = nil
-        let identities = call.services.identities
-        guard let attributes = try? call.services.state.store.secrets.accessAttributes(of: secret),
-            let account = try identities.currentAccount(function.account),
+        guard let resource = call.resource(ofSecret: secret),
+            let account = try call.services.identities.currentAccount(function.account),
             let permissions = CallerPermissions(functionCall.principal, in: account)
         else { throw .secretNotFound }
-        let resource = Resource.secret(
-            .local(secret), id: attributes.arn.description, attributes: identities.attributes(of: attributes))
         let check = try AccessCheck(functionCall, permissions, on: resource) { key in
             key == .known(.versionStage) ? stage.map { .text($0.rawValue) } : nil
         }
@@ -124,10 +123,10 @@ struct FunctionRole {
     /// The session policy of a rotation step. It uses explicit denies, because another secret's policy could grant what
     /// is merely omitted. KMS keys are usable only through Secrets Manager. CreateSecret is denied separately, because
     /// a new secret could be named to match the end of the ARN.
-    private static func policy(rotating secret: SecretARN) -> String {
+    private static func policy(rotating secrets: [SecretARN]) -> String {
         // No escaping is needed: neither the actions nor an ARN contain a character that is special in JSON or in
         // policies.
-        policyPrefix + "\"\(secret)\"}]}"
+        policyPrefix + "[\"" + secrets.map(\.description).joined(separator: "\",\"") + "\"]}]}"
     }
 
     static let policyPrefix = """
@@ -136,4 +135,13 @@ struct FunctionRole {
         {"Effect":"Deny","Action":"kms:*","Resource":"*","Condition":{"Null":{"kms:ViaService":"true"}}},\
         {"Effect":"Deny","NotAction":["kms:*","\(readActions.joined(separator: "\",\""))"],"NotResource":
         """
+}
+
+extension Call {
+    /// Looks a secret up for an access check; nil if it does not exist.
+    func resource(ofSecret secret: SecretAddress) -> Resource? {
+        (try? store.secrets.accessAttributes(of: secret)).map {
+            .secret(.local(secret), id: $0.arn.description, attributes: services.identities.attributes(of: $0))
+        }
+    }
 }

@@ -16,6 +16,7 @@ enum DescribeFunctionRole: Operation {
         let function: String
         let rotating: [String]
         let reading: [String]
+        let followers: [String]
         let secretARNs: [String: String]
 
         init(reading members: inout Members) {
@@ -23,6 +24,9 @@ enum DescribeFunctionRole: Operation {
             function = members.required("FunctionName", StringShape(1...64, pattern: FunctionARN.namePattern))
             rotating = members.required("Rotating", secrets)
             reading = members.optional("Reading", secrets) ?? []
+            followers =
+                members.optional(
+                    "Followers", StringListShape(count: 0...LoginFollowers.countMax, element: Shapes.secretID)) ?? []
             secretARNs =
                 members.optional(
                     "SecretArns", StringMapShape(key: Shapes.secretID, value: Shapes.secretID, count: 0...200)) ?? [:]
@@ -47,9 +51,14 @@ enum DescribeFunctionRole: Operation {
             // Refuses credentials that have ended.
             _ = try call.services.authorizer.permissions(of: call)
             let scope = call.services.scope
+            let followers = input.followers.compactMap { LoginFollowers.Secret($0) }
+            guard followers.count == input.followers.count else {
+                throw APIError(
+                    .invalidParameter, "Each of Followers must be a secret's name with the suffix of its ARN.")
+            }
             let policy = RotationRolePolicy(
                 function: input.function, partition: scope.partition, region: scope.region, account: "\(call.account)",
-                rotating: input.rotating, reading: input.reading, secretARNs: input.secretARNs)
+                rotating: input.rotating, reading: input.reading, followers: followers, secretARNs: input.secretARNs)
             return Output(policy: policy.document, additions: policy.additions)
         }
     }

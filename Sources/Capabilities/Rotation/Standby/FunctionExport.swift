@@ -4,13 +4,14 @@ internal import FoundationEssentials
 package import KMS
 internal import Keyring
 package import LMDB
+internal import RotationClient
 package import Secrets
 internal import State
 
 /// A function's settings on their way to a standby region. Its variables are plaintext.
 package struct FunctionExport: Equatable, Sendable {
     package let key: FunctionKey
-    /// Changes with the function, and with the name and usability of its key. It becomes the copy's revision.
+    /// Changes with the function, its followers, and the name and usability of its key. It becomes the copy's revision.
     package let version: VersionID
     /// The name under which the standby looks up the KMS key of the variables; nil if they have none.
     let keyName: String?
@@ -59,8 +60,15 @@ extension FunctionQueries {
             if variables == nil { exported.content.missingKeyName = keyName }
         }
         exported.content.environmentKey = nil
+        var followers: String?
+        if try hasFollowers(key) {
+            // The standby requires each follower, and cannot tell one that is gone from one that is not replicated.
+            followers = try existingFollowers(in: exported.content.environment, of: key.account)
+            exported.content.environment[LoginFollowers.variable] = followers
+        }
         let identity = Array(
-            "\(function.revision.rawValue) \(keyName ?? "") \(exported.content.missingKeyName == nil)".utf8)
+            "\(function.revision.rawValue) \(keyName ?? "") \(exported.content.missingKeyName == nil)\(followers ?? "")"
+                .utf8)
         let version = VersionID(
             SHA256.hash(identity.span.bytes).bytes.prefix(16).map { String($0, radix: 16) }.joined(separator: "-"))
         return (

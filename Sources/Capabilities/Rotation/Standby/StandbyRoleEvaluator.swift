@@ -14,7 +14,7 @@ internal import State
 internal import Telemetry
 
 /// Evaluates what the role of another region's function could do to a replica once this region rotates it, and to the
-/// secrets that its ``LoginShape`` reads. It caches functions, so use it for one batch only.
+/// secrets that its ``LoginShape`` reads or writes. It caches functions, so use it for one batch only.
 struct StandbyRoleEvaluator {
     private struct RoleSession: RequestOrigin {
         let principal: Principal
@@ -30,6 +30,7 @@ struct StandbyRoleEvaluator {
         let role: String
         /// The siblings and the administrator that the function's variables name.
         let readSecrets: [String]
+        let followers: LoginFollowers?
         /// Nil if the function cannot assume its role here.
         var caller: (session: RoleSession, permissions: CallerPermissions)?
     }
@@ -113,10 +114,25 @@ struct StandbyRoleEvaluator {
             }
             if let problem = try denial(of: ["GetSecretValue"], [.decrypt], on: record, attributes) { return problem }
         }
+        for follower in function.followers?.owner == record.name.rawValue ? function.followers?.secrets ?? [] : [] {
+            guard let address = follower.address(in: source.key.account),
+                let record = try store.secrets.record(at: address),
+                let attributes = try store.secrets.accessAttributes(of: address)
+            else {
+                missingNames.append(follower.name)
+                continue
+            }
+            guard record.deletion == nil else { continue }
+            if let problem = try denial(
+                of: FunctionRole.requiredOperations, [.generateDataKey, .decrypt], on: record, asPrimary(attributes))
+            {
+                return problem
+            }
+        }
         guard !missingNames.isEmpty else { return nil }
         let prefixes = missingNames.map { " --prefix \($0)" }.joined()
         return (
-            "it reads secrets that are missing there: \(missingNames.joined(separator: ", "))",
+            "it needs secrets that are missing there: \(missingNames.joined(separator: ", "))",
             "Replicate them: in \(source.region), run 'conclave region standby add \(region)\(prefixes)'."
         )
     }
@@ -136,9 +152,10 @@ struct StandbyRoleEvaluator {
         var function: Function
         switch choice {
         case .own(let chosen, _), .copy(let chosen):
+            let shape = try chosen.loginShape(in: store)
             function = Function(
-                arn: chosen.arn.description, role: chosen.content.role,
-                readSecrets: try chosen.loginShape(in: store)?.readSecrets ?? [])
+                arn: chosen.arn.description, role: chosen.content.role, readSecrets: shape?.readSecrets ?? [],
+                followers: shape?.followers)
         case .refused: return nil
         }
         guard let account = try services.identities.account(source.key.account), !account.identities.isDisabled else {
@@ -165,12 +182,17 @@ struct StandbyRoleEvaluator {
                 rotation.functionSource == source, let key = try gate?.replicatedSecret(withNumber: number, in: txn),
                 let record = try store.secrets.record(key, in: txn), record.deletion == nil
             else { return nil }
-            var attributes = try store.secrets.accessAttributes(of: record, in: txn)
-            attributes.primaryRegion = store.scope.region
-            attributes.isRuleReplica = false
+            var attributes = asPrimary(try store.secrets.accessAttributes(of: record, in: txn))
             attributes.rotationFunction = function.arn
             return (record, attributes)
         }
+    }
+
+    private func asPrimary(_ replica: SecretAccessAttributes) -> SecretAccessAttributes {
+        var attributes = replica
+        attributes.primaryRegion = store.scope.region
+        attributes.isRuleReplica = false
+        return attributes
     }
 
     private func deniedAction(

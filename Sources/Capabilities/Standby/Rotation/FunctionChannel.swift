@@ -108,7 +108,10 @@ struct FunctionChannel: DeliveryChannel {
     func scan() throws -> [FunctionRequest.Entry] {
         let keys = try store.functions.list(
             toCopyTo: region, isSwitchingOver: try store.standby.activeSwitchOver()?.target == region)
-        return try keys.compactMap { key in try export(key).map { .init(key: key, version: $0.export.version) } }
+        // An older region would rotate a login and leave its followers behind. Without the function, it does neither.
+        let supportsFollowers = try store.replicas.level(ofRegion: region) ?? .v0_1 >= .v0_14
+        return try keys.filter { try supportsFollowers || !store.functions.hasFollowers($0) }
+            .compactMap { key in try export(key).map { .init(key: key, version: $0.export.version) } }
     }
 
     private func export(_ key: FunctionKey) throws -> (export: FunctionExport, code: CodeID?)? {

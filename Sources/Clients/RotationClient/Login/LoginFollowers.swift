@@ -35,9 +35,9 @@ package struct LoginFollowers: Equatable, Sendable {
 
     package static let variable = "LOGIN_COPIES"
     static let ownerVariable = "LOGIN_OWNER"
-    /// The names must fit into the function's variables, its role's policy and a step's session token.
-    package static let countMax = 16
-    package static let byteCountMax = 1_536
+    /// The names must fit into a step's session token.
+    package static let countMax = 10
+    package static let byteCountMax = 640
 
     /// A function that another secret uses too writes the followers only for this one.
     package let owner: String
@@ -77,10 +77,30 @@ package struct LoginFollowers: Equatable, Sendable {
 extension LoginShape {
     /// Returns the value as a URL if it names the user and the database of `login`, with whatever password.
     package func followerURL(_ value: SecretBytes, of login: DatabaseLogin) -> DatabaseURL? {
-        guard let url = try? DatabaseURL(value), let user = login.user, let engine = login.engine,
-            [user, DatabaseLogin.otherUser(than: user)].contains(url.parts.user), let server = login.server,
-            url.parts.server?.mayBe(server, engine) == true
+        guard let url = try? DatabaseURL(value), url.parts.password != nil, login.user.map(url.parts.namesUser) == true,
+            isSameDatabase(url.parts, as: login)
         else { return nil }
-        return url
+        // Only a pooler removes a suffix. At the login's own address, such a name is another user's.
+        let isOfPair = [login.user, login.user.map(DatabaseLogin.otherUser)].contains(url.parts.user)
+        return isOfPair || login.server.map { url.parts.isAt($0.description) } != true ? url : nil
+    }
+}
+
+extension DatabaseURL {
+    /// Whether the URL has this password for this user, with or without a pooler's suffix.
+    package func hasLogin(_ login: (user: String?, password: SecretBytes)) -> Bool {
+        var wanted = LoginParts()
+        (wanted.user, wanted.password) = login
+        return parts.mayBe(DatabaseLogin(wanted))
+    }
+
+    /// Returns the value with the user and the password of `login`. Nil if a client would then read another password,
+    /// or reach another database.
+    package func follower(of login: DatabaseLogin) -> SecretBytes? {
+        guard let password = login.password, case let value = following(user: login.user, password: password),
+            let written = try? DatabaseURL(value), written.hasLogin((login.user, password)),
+            written.parts.user == parts.user || !parts.omitsDatabase
+        else { return nil }
+        return value
     }
 }

@@ -76,7 +76,8 @@ package struct FunctionQueries: Sendable {
     /// - Parameter functions: The function names to include, or nil for all.
     /// - Parameter hold: The steps of the rotations that it holds are skipped.
     package func waitingInvocations(
-        of account: AccountID, functions: [String]?, limit: Int, hold: (any RotationHold)? = nil
+        of account: AccountID, functions: [String]?, except skipped: Set<String> = [], limit: Int,
+        hold: (any RotationHold)? = nil
     ) throws -> [Invocation] {
         try store.environment.read { txn in
             var keys: [InvocationKey] = []
@@ -85,7 +86,7 @@ package struct FunctionQueries: Sendable {
                 account, from: start, limit: limit, hold: hold, in: txn),
                 let name = functionKeys.first?.function
             {
-                if functions?.contains(name) ?? true { keys += functionKeys }
+                if functions?.contains(name) ?? true, !skipped.contains(name) { keys += functionKeys }
                 let lastKey = InvocationKey(account: account, function: name, number: .max)
                 start = .after(Invocation.key(waiting: lastKey).bytes)
             }
