@@ -24,6 +24,7 @@ extension LoginShape {
         addresses = variables["LOGIN_ADDRESSES"]?.split(separator: " ").map(String.init)
         tls = try value("LOGIN_TLS", TLSMode.init(rawValue:))
         administrator = variables[BuiltInFunction.administratorVariable]
+        notCopies = variables["LOGIN_NOT_COPIES"]?.split(separator: "\n").map(String.init) ?? []
         followers = try LoginFollowers(variables: variables)
     }
 
@@ -40,6 +41,7 @@ extension LoginShape {
             Self.formVariable: form.rawValue, "LOGIN_SOURCES": sources == LoginSources() ? nil : sources.description,
             "LOGIN_ENGINE": engine?.rawValue, "LOGIN_USER": user, "LOGIN_DATABASE": database,
             "LOGIN_SERVER": server?.description, "LOGIN_WRITTEN_SERVER": writtenServer, "LOGIN_TLS": tls?.rawValue,
+            "LOGIN_NOT_COPIES": notCopies.isEmpty ? nil : notCopies.joined(separator: "\n"),
             "LOGIN_ADDRESSES": addresses?.joined(separator: " "), BuiltInFunction.administratorVariable: administrator,
         ].compactMapValues { $0 }.merging(followers?.variables ?? [:]) { $1 }
     }

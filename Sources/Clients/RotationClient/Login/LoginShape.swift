@@ -35,6 +35,8 @@ package struct LoginShape: Equatable, Sendable {
     /// The name of the administrator's secret. It replaces a JSON login's `masterarn`.
     package var administrator: String?
     package var followers: LoginFollowers?
+    /// The secrets, parameters and members that have the password, but are not this login. Sorted; a member follows a `#`.
+    package var notCopies: [String] = []
 
     package init(form: Form) { self.form = form }
 
@@ -45,6 +47,11 @@ package struct LoginShape: Equatable, Sendable {
 
     /// The other secrets that the function reads.
     package var readSecrets: [String] { siblings + (administrator.map { [$0] } ?? []) }
+
+    /// Whether the operator has ruled out that member, or the whole secret or parameter.
+    package func isNotCopy(_ name: String, member: String?) -> Bool {
+        notCopies.contains(name) || member.map { notCopies.contains("\(name)#\($0)") } == true
+    }
 
     /// Whether one write can change the user together with the password.
     package var canChangeUser: Bool {
