@@ -215,12 +215,14 @@ def test_accessibility_and_layout(window, fresh_node):
     )
     finish_rotation(node, begin_rotation(node, "prod/payments/orders-db", orders, "cron(0 16 ? * SAT *)"), steps=1)
     Invocation(node, orders).end(
-        'Network failed: connection to server at "db.example.org", port 5432 failed: Connection refused'
+        'Network failed: connection to server at "db.example.org", port 5432 failed: Connection refused',
+        report={"FailedStage": "network"},
     )
     for title, address in {"rotations": (), "functions": ("functions",), "runners": ("runners",)}.items():
         console.go("rotation", *address)
         check_accessibility(console, title)
     console.go("secrets", "prod/payments/orders-db", "rotation")
+    console.assert_text("Check host, port and firewall")
     check_accessibility(console, "rotation-failing")
     for label in ("Pause", "Abandon"):
         console.press(label)

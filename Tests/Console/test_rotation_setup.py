@@ -401,7 +401,7 @@ def test_existing_function_is_granted_its_missing_permissions(console, node, sm,
     console.choose("Function", f"{name} · Random value")
     console.press("Save and rotate", "Let Secrets Manager invoke it", "Let it rotate this secret")
     Invocation(node, name).end("Login failed: <b>no</b> such user")
-    console.assert_text("The check failed", "<b>no</b> such user", "Check the user, the password")
+    console.assert_text("The check failed", "<b>no</b> such user")
     assert name in registered(node)
     extended = iam.get_role_policy(**inline)["PolicyDocument"]["Statement"]
     assert [name in json.dumps(new) for old, new in zip(created, extended, strict=True) if old != new] == [True] * 3

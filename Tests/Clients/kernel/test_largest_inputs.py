@@ -114,7 +114,12 @@ CONCLAVE_INPUTS = {
         "Functions": [text(64) for _ in range(1_000)],
         "MaxResults": 32,
     },
-    "CompleteInvocation": lambda stock: {"Id": "a" * 64, "Payload": "a" * (192 << 10), "Log": text(200_000)},
+    "CompleteInvocation": lambda stock: {
+        "Id": "a" * 64,
+        "Payload": "a" * (192 << 10),
+        "Log": text(200_000),
+        "Report": {"Notes": [text(600)] * 8},
+    },
     "GetFunctionCode": lambda stock: {"FunctionName": "a" * 64, "CodeSha256": text(64), "Part": 65_535},
 }
 

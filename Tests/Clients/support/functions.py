@@ -158,11 +158,22 @@ class Invocation:
             )
         return self
 
-    def end(self, error: str | None = None, message: str | None = None) -> None:
-        payload = {"errorType": "Error", "errorMessage": error} if error else message and {"message": message}
-        call(
-            self.node, "CompleteInvocation", Id=self.invocation["Id"], IsError=bool(error), Payload=json.dumps(payload)
-        )
+    def end(
+        self,
+        error: str | None = None,
+        message: str | None = None,
+        report: dict | None = None,
+        error_type: str = "Error",
+    ) -> None:
+        """Without `report`, this acts as a runner of release 0.13.0."""
+        payload = {"errorType": error_type, "errorMessage": error} if error else message and {"message": message}
+        members = {
+            "Id": self.invocation["Id"],
+            "IsError": bool(error),
+            "Payload": json.dumps(payload),
+            "Report": report,
+        }
+        call(self.node, "CompleteInvocation", **members)
 
 
 def receive(node: Any, function: str, *, wait: int = 0, receipt: str | None = None, **members: Any) -> list[dict]:

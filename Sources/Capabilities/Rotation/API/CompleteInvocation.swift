@@ -95,6 +95,7 @@ enum CompleteInvocation: Operation {
             let text = mask.masking(message).printable
             var notes = report?.notes ?? StepNotes()
             if !isDatabaseFunction { notes = StepReport(parsing: text, isError: result.isError).notes }
+            if !isDatabaseFunction, notes.sessions == .noneLeft { notes.sessions = nil }
             report?.notes = mask.masking(notes)
             return InvocationResult(isError: result.isError, text: text, report: report)
         } catch {
