@@ -45,15 +45,19 @@ package struct RotationCapability: SimpleCapability {
             RotationFindingCode.rotationFailing, RotationFindingCode.rotationOverdue,
             RotationFindingCode.rotationLoginRefused, RotationFindingCode.rotationLoginUnchecked,
             RotationFindingCode.personalLoginUnscheduled, RotationFindingCode.rotationLockout,
+            RotationFindingCode.rotationSecretMissing,
         ]) { [rotationFindings] in
             try rotationFindings.findings(in: $0, at: WallClock.now)
         }
-        return [FunctionSessions(), runners, findings]
+        return [FunctionSessions(), runners, findings, NeededSecretGuard(needs: rotationFindings.neededSecrets)]
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] {
         gate.storage.withLock { $0 = services.state.rotationGate }
-        return [RotationScheduler(logger: node.logger, gate: gate.current), Rescheduler(logger: node.logger)]
+        return [
+            RotationScheduler(logger: node.logger, gate: gate.current, dailyChecks: rotationFindings.dailyChecks),
+            Rescheduler(logger: node.logger),
+        ]
     }
 
     package func addMetrics(to page: inout MetricsPage) {

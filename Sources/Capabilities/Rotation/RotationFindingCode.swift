@@ -8,6 +8,7 @@ package enum RotationFindingCode: String, FindingCode {
     case rotationNoRunner = "rotation-no-runner"
     case rotationLoginRefused = "rotation-login-refused"
     case rotationLoginUnchecked = "rotation-login-unchecked"
+    case rotationSecretMissing = "rotation-secret-missing"
     case personalLoginUnscheduled = "personal-login-unscheduled"
     case rotationDormant = "rotation-dormant"
     case rotationInNeitherRegion = "rotation-in-neither-region"
@@ -86,11 +87,18 @@ package enum RotationFindingCode: String, FindingCode {
             FindingEntry(
                 .warning, fixTouches: .production, concernsStandby: false,
                 meaning: """
-                    After a restore or a promotion, the secret's login [is not \
-                    checked](docs/use/rotation.md#login-checks): the check waits or has failed, or the function is \
-                    your own.
+                    No [check of the secret's login](docs/use/rotation.md#login-checks) has passed for two days. Or \
+                    none has since a restore or a promotion: the check waits or has failed, or the function is your own.
                     """,
                 fix: "Fix the cause that the finding names, then run `conclave rotation check`.")
+        case .rotationSecretMissing:
+            FindingEntry(
+                .warning, fixTouches: .production, concernsStandby: false,
+                meaning: """
+                    A [secret that a rotation needs](docs/reference/rotation.md#deleting-and-restoring), such as its \
+                    administrator's, is deleted or does not exist.
+                    """,
+                fix: "Run `conclave secret restore`, or create the secret again.")
         case .personalLoginUnscheduled:
             FindingEntry(
                 .warning, fixTouches: .production, concernsStandby: false,

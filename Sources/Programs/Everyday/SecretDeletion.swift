@@ -7,7 +7,8 @@ internal import SecretReader
 struct SecretDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "delete", abstract: "Delete a secret; it can be restored for 30 days.",
-        discussion: "Example:\n  conclave secret delete prod/shop/OLD_KEY --recovery-days 7")
+        discussion: "A secret that another one's rotation needs, such as its administrator's, is not deleted.\n\n"
+            + "Example:\n  conclave secret delete prod/shop/OLD_KEY --recovery-days 7")
 
     private static let remainingUser =
         "this is a personal login, and its database user remains, with its password and its open sessions. "
@@ -69,6 +70,7 @@ struct SecretDelete: AsyncParsableCommand {
             guard try confirmation.confirm(typing: self.secret, options.format) else { return }
         }
         let answer = try await secret.call("DeleteSecret") { json in
+            json.member("KeepIfNeeded", true)
             if force {
                 json.member("ForceDeleteWithoutRecovery", true)
             } else {
@@ -101,7 +103,8 @@ struct SecretRestore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore", abstract: "Bring back a deleted secret.",
         discussion:
-            "'conclave secret list --deleted' shows which secrets can be restored.\n\nExample:\n  conclave secret restore prod/shop/OLD_KEY"
+            "'conclave secret list --deleted' shows which secrets can be restored. A rotation that the deletion has turned off "
+            + "is turned on again.\n\nExample:\n  conclave secret restore prod/shop/OLD_KEY"
     )
 
     @Argument(help: "Name or ARN of the secret.", completion: .secretNameWithDeleted)
@@ -111,21 +114,11 @@ struct SecretRestore: AsyncParsableCommand {
 
     func run() async throws {
         var secret = try SingleSecretClient(self.secret, options)
-        let outcome = SecretOutcome(try await secret.call("RestoreSecret"))
-        let warning =
-            "its rotation is off, as after any deletion. To turn it on: conclave secret rotate \(outcome.name)"
-        let warnings = await Self.isRotationOff(&secret, arn: outcome.arn) ? [warning] : []
+        let answer = try await secret.call("RestoreSecret") { $0.member("ResumeRotation", true) }
+        let outcome = SecretOutcome(answer)
+        let rotation = answer["RotationResumed"] == nil ? "" : " Its rotation is as before the deletion."
         // RestoreSecret gives the same response for a secret that was not deleted.
-        try CommandReport(
-            outcome, text: "\(outcome.name) is available, and not scheduled for deletion.\n", warnings: warnings
-        ).print(as: options.format)
-    }
-
-    /// Returns false if the caller may not find out.
-    private static func isRotationOff(_ secret: inout SingleSecretClient, arn: String) async -> Bool {
-        guard (try? await secret.client.lacksPermission("secretsmanager:DescribeSecret", on: arn)) == false,
-            let metadata = try? await secret.send("DescribeSecret").json.map(SecretMetadata.init)
-        else { return false }
-        return metadata.json["RotationLambdaARN"] != nil && !metadata.isRotationEnabled
+        try CommandReport(outcome, text: "\(outcome.name) is available, and not scheduled for deletion.\(rotation)\n")
+            .print(as: options.format)
     }
 }

@@ -65,6 +65,9 @@ package enum AuditField: UInt8, Codable, Sendable {
     /// Why the record was not written when its call ended.
     case addendum = 43
 
+    /// The ``detail`` of a read by the cluster's daily check of a login, which is no use of the secret.
+    package static let dailyCheckDetail = "dailyLoginCheck=true"
+
     /// Whether a ``FileSummary`` indexes the field's values. This is part of the summary's format.
     package var isIndexed: Bool {
         switch self {

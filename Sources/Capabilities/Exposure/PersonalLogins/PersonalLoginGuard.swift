@@ -20,12 +20,14 @@ final class PersonalLoginGuard: DeletionGuard, PersonalLoginRegistry {
         try store.exposure.loginKind(of: store.secrets.arn(of: record).description) == .personal
     }
 
-    func refusal(toDelete record: SecretRecord, in store: StateStore) throws -> String? {
+    func refusal(toDelete record: SecretRecord, in store: StateStore) throws -> DeletionRefusal? {
         let arn = store.secrets.arn(of: record).description
         guard try applies(to: record, in: store), let obstacle = try obstacle(to: record, arn: arn, in: store)
         else { return nil }
-        return "The personal login is not deleted, because its database user would keep the password and the open "
-            + "sessions. \(obstacle) If the database is gone for good, first run 'conclave function delete NAME --force'."
+        return DeletionRefusal { _ in
+            "The personal login is not deleted, because its database user would keep the password and the open "
+                + "sessions. \(obstacle) If the database is gone for good, first run 'conclave function delete NAME --force'."
+        }
     }
 
     /// Checks the stages of an access in their order, so that one which advances meanwhile is still found.

@@ -41,6 +41,7 @@ extension ComparisonQueries {
             rotation.isDormant = false
             // A region or a snapshot of an earlier level has no binding, and a rotation without one binds by itself.
             rotation.settings.boundLogin = nil
+            rotation.settings.isOffByDeletion = false
             summary.attributes["rotation", default: []].write(rotation)
         }
         guard withHistory else { return summary }

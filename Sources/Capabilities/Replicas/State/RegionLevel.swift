@@ -44,14 +44,15 @@ extension ReplicaQueries {
         try store.get(RegionLevel.key(of: name), in: txn)?.level
     }
 
-    /// Returns the rotation as the region can read it: without its binding below ``FeatureLevel/v0_14``.
+    /// Returns the rotation as the region can read it: without the settings that are unknown below ``FeatureLevel/v0_14``.
     func rotation(_ rotation: ReplicatedRotation?, forRegion name: String, in txn: borrowing ReadTransaction) throws
         -> ReplicatedRotation?
     {
-        guard var readable = rotation, readable.settings.boundLogin != nil,
+        guard var readable = rotation, readable.settings.boundLogin != nil || readable.settings.isOffByDeletion,
             try level(ofRegion: name, in: txn) ?? .v0_1 < .v0_14
         else { return rotation }
         readable.settings.boundLogin = nil
+        readable.settings.isOffByDeletion = false
         return readable
     }
 }

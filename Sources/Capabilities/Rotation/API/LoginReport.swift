@@ -1,3 +1,4 @@
+internal import API
 package import JSON
 internal import LMDB
 internal import Secrets
@@ -6,6 +7,7 @@ package import State
 /// What API responses say about the database login of a rotated secret.
 package struct LoginReport: Sendable {
     private let status: LoginStatus?
+    private let lastLoginAt: Timestamp?
     private let lockoutCause: LockoutCause?
     /// Whether a built-in function rotates a login that applications share, or will go on to when it is resumed.
     private let isShared: Bool
@@ -17,6 +19,8 @@ package struct LoginReport: Sendable {
         let rotation = report.rotation
         let isPrimary = report.record.primaryRegion == nil
         status = rotation.login
+        // A replica's own evidence dates from before a takeover.
+        lastLoginAt = isPrimary ? rotation.evidence?.passedAt : nil
         isTesting = rotation.run?.isTest == true || rotation.check != nil
         (lockoutCause, isShared, checksWrites) = try store.environment.read { txn in
             let isInForce = rotation.isEnabledOrDormant || rotation.run?.isTest == false
@@ -41,6 +45,7 @@ package struct LoginReport: Sendable {
         }
         if isShared { flag("SharedLogin") }
         if checksWrites { flag("ChecksLogin") }
+        if let lastLoginAt, prefix.isEmpty { json.member("LastLoginDate", lastLoginAt) }
         if let lockoutCause {
             flag("LockedOut")
             member("LockoutCause", lockoutCause.rawValue)

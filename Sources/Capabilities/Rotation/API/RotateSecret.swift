@@ -50,6 +50,7 @@ package enum RotateSecret: SecretOperation {
                         "A personal login needs a schedule. Add --every 1d to 'conclave secret rotate', or RotationRules "
                             + "to RotateSecret.")
                 }
+                try call.requireReplaceableValue(of: record, by: function)
                 let start: Reply<RotationCommand.Start> =
                     input.rotatesImmediately == false
                     ? try call.copyOfCurrentValue(of: record).map { .later(copy: $0) } : .now(.now(token: token))

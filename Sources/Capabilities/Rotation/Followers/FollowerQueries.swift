@@ -45,7 +45,7 @@ extension RotationQueries {
         }
         return try rows.compactMap { row in
             guard let stored = try store.get(RowKey<StoredFunction>(stored: row.key)),
-                let shape = try FollowerGroup.function(stored, at: row.key, in: store).loginShape(in: store),
+                let shape = try LambdaFunction(stored, at: row.key, in: store).loginShape(in: store),
                 let name = shape.followers.flatMap({ SecretName($0.owner) }),
                 let record = try store.secrets.record(
                     at: SecretAddress(key: SecretKey(account: follower.account, name: name))),
@@ -78,7 +78,7 @@ extension RotationQueries {
     }
 
     /// Returns nil if the secret is deleted, has no value, or its key is not usable.
-    private func currentValue(of record: SecretRecord) throws -> SecretBytes? {
+    func currentValue(of record: SecretRecord) throws -> SecretBytes? {
         let address = SecretAddress(key: record.key, suffix: record.suffix)
         guard case .success(let stored) = try store.secrets.value(at: address, VersionSelector()) else { return nil }
         do {
@@ -123,7 +123,7 @@ private struct FollowerGroup: RowGroup {
         throws -> [Self: Timestamp]
     {
         let stored = try store.decode(StoredFunction.self, stored: value, at: key.span.bytes)
-        let function = try function(stored, at: key, in: store)
+        let function = try LambdaFunction(stored, at: key, in: store)
         guard BuiltInFunction(handler: function.content.handler)?.takesLoginShape == true
         else { return [:] }
         let secrets: [LoginFollowers.Secret?] =
@@ -133,8 +133,11 @@ private struct FollowerGroup: RowGroup {
             $0[Self(account: function.arn.key.account, secret: $1)] = Timestamp(millisecondsSince1970: 0)
         }
     }
+}
 
-    static func function(_ stored: StoredFunction, at row: [UInt8], in store: StateStore) throws -> LambdaFunction {
+extension LambdaFunction {
+    /// Decodes a function, or the copy of one, with the key of its row.
+    init(_ stored: StoredFunction, at row: [UInt8], in store: StateStore) throws {
         let account =
             try RegionalFunctionKey(copyRowKey: row)?.key.account
             ?? ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) -> AccountID in
@@ -142,6 +145,6 @@ private struct FollowerGroup: RowGroup {
                 _ = try reader.rest()
                 return account
             }
-        return try LambdaFunction(stored, of: account, in: store.scope)
+        try self.init(stored, of: account, in: store.scope)
     }
 }

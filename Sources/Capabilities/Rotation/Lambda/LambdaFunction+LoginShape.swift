@@ -5,11 +5,17 @@ internal import RotationClient
 internal import State
 
 extension LambdaFunction {
+    /// Reads the variables for the server's own use. Nil if their KMS key is unusable.
+    func variables(in store: StateStore) throws -> [String: String]? {
+        guard let key = content.environmentKey else { return content.environment }
+        return try key.variables(of: arn, in: store)
+    }
+
     /// Reads the shape for the server's own use, even from encrypted variables. Nil if the function names none, or if
     /// its KMS key is unusable.
     func loginShape(in store: StateStore) throws -> LoginShape? {
         guard BuiltInFunction(handler: content.handler)?.takesLoginShape == true else { return nil }
-        let variables = try content.environmentKey?.variables(of: arn, in: store) ?? content.environment
+        let variables = try variables(in: store) ?? [:]
         return hasLoginShape(in: variables) ? try? LoginShape(variables: variables) : nil
     }
 

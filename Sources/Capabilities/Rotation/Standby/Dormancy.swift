@@ -75,12 +75,7 @@ extension Transition {
         rotation.dormancy = nil
         rotation.settings?.function = function
         rotation.settings?.isEnabled = true
-        // Continues the former primary's schedule, so that repeated takeovers do not postpone the rotation.
-        var scheduleStart = rotation.lastRotatedAt ?? mutation.at
-        if rotation.settings?.schedule?.isRateInDays == true, let current = record.version(labelled: .current) {
-            scheduleStart = max(scheduleStart, current.createdAt)
-        }
-        rotation.scheduleNextWindow(after: scheduleStart)
+        rotation.continueSchedule(valueWrittenAt: record.version(labelled: .current)?.createdAt, at: mutation.at)
         if checksLogin { try requestLoginCheck(&rotation, of: record, in: txn) }
         // Finishes an interrupted rotation, since the database may already have its password.
         if rotation.run == nil, let token = record.unfinishedVersion {

@@ -65,12 +65,17 @@ extension RotationQueries {
         try databaseFunctionKind(of: rotation, in: txn).map { $0 != .endsPersonalLogin } ?? false
     }
 
-    /// Whether a write by hand queues a login check, and a refused login is a lockout.
+    /// Whether a write by hand queues a login check, and a refused login is a lockout. A rotation that is off is
+    /// watched during a lockout, so that a corrected value ends it.
     func watchesLogin(
         of rotation: SecretRotation, at level: FeatureLevel, in txn: borrowing some Transaction & ~Copyable
     ) throws -> Bool {
-        guard level >= .v0_13, rotation.settings?.isEnabled == true else { return false }
-        return try rotatesSharedLogin(rotation, in: txn)
+        guard level >= .v0_13 else { return false }
+        if rotation.settings?.isEnabled == true || level >= .v0_14 && rotation.isLockedOut {
+            return try rotatesSharedLogin(rotation, in: txn)
+        }
+        guard level >= .v0_14, rotation.dormancy == nil, rotation.unfinishedPasswordEvent != nil else { return false }
+        return try databaseFunctionKind(of: rotation, in: txn) == .replacesPassword
     }
 
     private func handler(of source: RegionalFunctionKey, in txn: borrowing some Transaction & ~Copyable) throws

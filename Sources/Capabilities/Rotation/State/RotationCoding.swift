@@ -17,6 +17,8 @@ private let rowFormatExtended: UInt8 = 5
 private let dormantMarker: UInt8 = 2
 /// Added to the flag `isEnabled`, or to ``dormantMarker``, if a ``BoundLogin`` follows.
 private let boundLoginMarker: UInt8 = 0x80
+/// Added to the same byte for ``RotationSettings/isOffByDeletion``.
+private let offByDeletionMarker: UInt8 = 0x40
 /// Precedes the verdict of a ``LoginStatus`` that ends with the properties of level `.v0_13`.
 private let extendedLoginMarker: UInt8 = 0x80
 
@@ -37,6 +39,8 @@ extension RotationCommand: ByteCodable {
         case 8: self = .checkLogin
         case 9: self = .resumeDormant(checksLogin: try reader.flag(), prefersOwnFunction: try reader.flag())
         case 10: self = .reschedule
+        case 14: self = .checkLoginIfDue
+        case 15: self = .restoreSecret
         default: throw .unknownValue
         }
     }
@@ -71,6 +75,8 @@ extension RotationCommand: ByteCodable {
             bytes.write(version)
         case .reschedule: bytes.write(UInt8(10))
         case .checkLogin: bytes.write(UInt8(8))
+        case .checkLoginIfDue: bytes.write(UInt8(14))
+        case .restoreSecret: bytes.write(UInt8(15))
         case .resumeDormant(let checksLogin, let prefersOwnFunction):
             bytes.write(UInt8(9))
             bytes.write(checksLogin)
@@ -114,15 +120,17 @@ extension SecretRotation: StateRow {
 
     /// Whether a field of level `.v0_14` differs from its default. `apply` sets none below that level.
     private var hasExtendedFields: Bool {
-        plannedLogin != nil
+        plannedLogin != nil || evidence != nil
     }
 
     private mutating func readExtendedFields(from reader: inout ByteReader) throws(DecodingFailure) {
         plannedLogin = try reader.read()
+        evidence = try reader.read()
     }
 
     private func writeExtendedFields(to bytes: inout [UInt8]) {
         bytes.write(plannedLogin)
+        bytes.write(evidence)
     }
 
     package func write(to bytes: inout [UInt8]) {
@@ -234,17 +242,19 @@ extension RotationSettings: ByteCodable {
     fileprivate static func read(from reader: inout ByteReader) throws(DecodingFailure) -> (Self, isDormant: Bool) {
         var settings = Self(function: try reader.functionNameOrARN(), rules: try reader.read(), isEnabled: false)
         let byte = try reader.number(UInt8.self)
-        let state = byte & ~boundLoginMarker
+        let state = byte & ~(boundLoginMarker | offByDeletionMarker)
         guard state <= dormantMarker else { throw .unknownValue }
         settings.isEnabled = state == 1
-        if byte != state { settings.boundLogin = try BoundLogin(from: &reader) }
+        settings.isOffByDeletion = byte & offByDeletionMarker != 0
+        if byte & boundLoginMarker != 0 { settings.boundLogin = try BoundLogin(from: &reader) }
         return (settings, state == dormantMarker)
     }
 
     fileprivate func write(to bytes: inout some ByteWriter, isDormant: Bool) {
         bytes.write(function)
         bytes.write(optional: rules) { $1.write(to: &$0) }
-        let state: UInt8 = isDormant ? dormantMarker : isEnabled ? 1 : 0
+        var state: UInt8 = isDormant ? dormantMarker : isEnabled ? 1 : 0
+        if isOffByDeletion { state |= offByDeletionMarker }
         bytes.write(boundLogin == nil ? state : state | boundLoginMarker)
         boundLogin?.write(to: &bytes)
     }

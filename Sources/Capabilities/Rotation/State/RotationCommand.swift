@@ -25,6 +25,10 @@ package enum RotationCommand: Equatable, Sendable {
     case resumeDormant(checksLogin: Bool, prefersOwnFunction: Bool)
     /// Proposed by the leader: plans a rotation or attempt again that a wrong clock has put beyond its schedule.
     case reschedule
+    /// Proposed by the leader: queues the daily check of a shared login. A duplicate has no effect. Since `.v0_14`.
+    case checkLoginIfDue
+    /// Restores the secret, and turns the rotation on that its deletion has turned off. Since `.v0_14`.
+    case restoreSecret
 
     package enum Start: Equatable, Sendable {
         case now(token: VersionID)

@@ -29,7 +29,8 @@ struct RotationGroup: RowGroup {
         /// The database has a password that is not current, whether or not rotation is still enabled. Ordered by
         /// ``SecretRotation/unfinishedPasswordEvent``.
         case passwordNotCurrent
-        /// The database has refused the current login. Ordered by ``LoginStatus/lockedOutSince``.
+        /// The database has refused the current login, whether or not rotation is still enabled. Ordered by
+        /// ``LoginStatus/lockedOutSince``.
         case lockedOut
     }
 
@@ -53,12 +54,12 @@ struct RotationGroup: RowGroup {
         else { return [:] }
         var groups: [Self: Timestamp] = [:]
         groups[Self(kind: .passwordNotCurrent, account: account)] = rotation.unfinishedPasswordEvent?.at
+        groups[Self(kind: .lockedOut, account: account)] = rotation.login?.lockedOutSince
         guard settings.isEnabled else { return groups }
         groups[Self(kind: .scheduled, account: account)] = rotation.window?.upperBound
         if rotation.window == nil {
             groups[Self(kind: .unscheduled, account: account)] = Timestamp(millisecondsSince1970: 0)
         }
-        groups[Self(kind: .lockedOut, account: account)] = rotation.login?.lockedOutSince
         if let login = rotation.login, login.isAfterRecovery {
             groups[Self(kind: login.verdict == .refused ? .loginRefused : .loginUnchecked, account: account)] =
                 login.since

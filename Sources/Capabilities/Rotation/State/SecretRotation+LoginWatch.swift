@@ -66,7 +66,11 @@ extension SecretRotation {
                 return
             }
         }
-        endCheck(with: result, at: now)
+        if isRoutine(dailyResult: result, isOutdated: isOutdated) {
+            check = nil
+        } else {
+            endCheck(with: result, at: now)
+        }
         if !isOutdated { recordLoginResult(result, at: now) }
     }
 

@@ -17,6 +17,13 @@ extension SecretRotation {
         window = settings?.isEnabled == true ? settings?.schedule?.window(after: time) : nil
     }
 
+    /// Sets the window that an interrupted schedule would have, so that repeated interruptions postpone no rotation.
+    mutating func continueSchedule(valueWrittenAt: Timestamp?, at now: Timestamp) {
+        var start = lastRotatedAt ?? now
+        if settings?.schedule?.isRateInDays == true, let valueWrittenAt { start = max(start, valueWrittenAt) }
+        scheduleNextWindow(after: start)
+    }
+
     /// Starts a rotation. If a version was left with AWSPENDING, it may already be in use, so the rotation finishes
     /// that version instead of creating another.
     mutating func beginRotation(
@@ -52,6 +59,8 @@ extension SecretRotation {
         window = nil
         login = nil
         dormancy = nil
+        evidence?.unprovenSince = nil
+        evidence?.isCheckPending = false
         guard let run, !run.isTest, run.phase != .paused else { return }
         self.run?.phase = .paused
         appendEvent(.paused, at: now)
@@ -99,7 +108,7 @@ extension SecretRotation {
     mutating func handleSecretChange(
         _ record: SecretRecord, functionKind: DatabaseFunctionKind?, at now: Timestamp, _ level: FeatureLevel
     ) {
-        if record.deletion != nil { disable(at: now) }
+        if record.deletion != nil { turnOff(byDeletion: true, at: now, level) }
         let previousVersionID = currentVersion
         currentVersion = record.version(labelled: .current)?.id
         if currentVersion != previousVersionID {

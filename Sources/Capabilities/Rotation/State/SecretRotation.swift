@@ -13,6 +13,9 @@ package struct RotationSettings: Equatable, Sendable {
     /// The only login that a built-in function for shared logins may use. Nil until BindLogin or the first working
     /// login sets it, and always below level `.v0_14`. It outlasts every other change of the settings.
     package var boundLogin: BoundLogin?
+    /// Whether the secret's deletion has turned the rotation off, and nobody has turned it on or off since. Since
+    /// level `.v0_14`.
+    package var isOffByDeletion = false
 
     package var schedule: RotationSchedule? { rules.flatMap { try? RotationSchedule($0) } }
 }
@@ -89,6 +92,8 @@ package struct SecretRotation: Equatable, Sendable {
     package var check: RotationCheck?
     /// Nil unless the current value's login is in doubt.
     package var login: LoginStatus?
+    /// Nil until a shared login has been tried at level `.v0_14`.
+    var evidence: LoginEvidence?
     /// Nil unless a takeover has disabled the rotation.
     var dormancy: Dormancy?
     /// The login that a plan's test uses in place of the bound one. Nil unless that test is under way.
@@ -109,12 +114,14 @@ package struct SecretRotation: Equatable, Sendable {
         if let login, login.holdsRotation { return login.retryAt }
         if let run { return if case .backingOff(let end) = run.phase { end } else { nil } }
         guard let window else { return nil }
-        let halfWindowMilliseconds =
-            UInt64(window.upperBound.millisecondsSince1970 - window.lowerBound.millisecondsSince1970) / 2
-        // Multiples of the golden ratio are evenly distributed, however many there are.
-        let fraction = secretNumber &* 0x9E37_79B9_7F4A_7C15
+        let windowMilliseconds = window.upperBound.millisecondsSince1970 - window.lowerBound.millisecondsSince1970
         return window.lowerBound.adding(
-            milliseconds: Int64(fraction.multipliedFullWidth(by: halfWindowMilliseconds).high))
+            milliseconds: Self.offset(ofSecret: secretNumber, within: windowMilliseconds / 2))
+    }
+
+    /// Spreads secrets over a period. Multiples of the golden ratio are evenly distributed, however many there are.
+    static func offset(ofSecret number: UInt64, within milliseconds: Int64) -> Int64 {
+        Int64((number &* 0x9E37_79B9_7F4A_7C15).multipliedFullWidth(by: UInt64(milliseconds)).high)
     }
 }
 

@@ -35,7 +35,9 @@ extension SecretRotationCommand: StateCommand {
             switch command {
             // Policy conditions can refer to the rotation function.
             case .rotate, .resumeDormant: .resourceAttributes
-            case .test, .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin, .reschedule: .unchanged
+            case .test, .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin, .reschedule, .checkLoginIfDue,
+                .restoreSecret:
+                .unchanged
             }
         return CommandEffects(
             resource: secret.name.rawValue, otherResources: [], permissions: permissionChange, commit: .polled)
@@ -49,7 +51,7 @@ extension SecretRotationCommand: StateCommand {
         case .test(_, let copy): WrappedKey.dataKey(of: copy.value)
         case .rotate(_, _, .later(let copy)): WrappedKey.dataKey(of: copy?.value)
         case .rotate(_, _, .now), .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin, .resumeDormant,
-            .reschedule:
+            .reschedule, .checkLoginIfDue, .restoreSecret:
             []
         }
     }

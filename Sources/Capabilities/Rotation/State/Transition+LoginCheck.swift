@@ -2,7 +2,7 @@ internal import LMDB
 internal import Secrets
 internal import State
 
-/// Runs the ``RotationCheck`` that a ``LoginStatus`` asks for.
+/// Runs the ``RotationCheck`` that a ``LoginStatus`` or a ``LoginEvidence`` asks for.
 extension Transition {
     /// Applies ``RotationCommand/checkLogin``. Does nothing unless this cluster rotates the secret.
     func requestLoginCheck(
@@ -40,31 +40,39 @@ extension Transition {
     mutating func advanceLoginCheck(
         _ rotation: inout SecretRotation, of record: SecretRecord, in txn: inout WriteTransaction
     ) throws {
-        guard let login = rotation.login, login.isCheckPending, rotation.run?.isAttemptInProgress != true,
+        let login = rotation.login.flatMap { $0.isCheckPending ? $0 : nil }
+        let isDaily = login == nil && rotation.evidence?.isCheckPending == true && rotation.run == nil
+        guard login != nil || isDaily, rotation.run?.isAttemptInProgress != true,
             let function = rotation.settings?.function, let version = rotation.currentVersion
         else { return try cancelLoginCheck(&rotation, in: &txn) }
-        if rotation.check?.version != version || rotation.check?.function != function {
+        let waitsTooLong = !isDaily && rotation.check?.invocation?.isDailyCheck == true
+        if rotation.check?.version != version || rotation.check?.function != function || waitsTooLong {
             try cancelLoginCheck(&rotation, in: &txn)
         }
         guard rotation.check == nil, rotation.invocation == nil else { return }
-        switch try store.rotations.loginCheckSupport(of: function, in: record.account, txn) {
+        let support = try store.rotations.loginCheckSupport(of: function, in: record.account, txn)
+        let isAfterRecovery = login?.isAfterRecovery == true
+        if support != .supported { rotation.evidence?.isCheckPending = false }
+        switch support {
         case .noLogin: rotation.login = nil
-        case .unsupported where !login.isAfterRecovery: rotation.endLoginDoubtUnlessLockedOut()
+        case .unsupported where !isAfterRecovery: rotation.endLoginDoubtUnlessLockedOut()
         case .unsupported:
             rotation.login?.isCheckPending = false
-            if login.verdict == .unknown { rotation.login?.verdict = .unsupported }
+            if login?.verdict == .unknown { rotation.login?.verdict = .unsupported }
         case .supported:
-            if login.verdict == .unsupported { rotation.login?.verdict = .unknown }
-            let key = InvocationKey(account: record.account, function: FunctionKey.name(in: function), number: index)
+            if login?.verdict == .unsupported { rotation.login?.verdict = .unknown }
+            let key = InvocationKey(
+                account: record.account, function: FunctionKey.name(in: function),
+                number: isDaily ? dailyCheckNumber : index)
             let purpose = Invocation.Purpose.rotationStep(.testSecret, of: record.reference, version, isTest: true)
             try add(Invocation(key: key, purpose: purpose), in: &txn)
             // A token of its own keeps the check's events apart from those of the rotation that wrote the version.
             // The check of a write takes that of a stalled rotation, so that clients keep showing the rotation's error.
-            let token = (login.isAfterRecovery ? nil : rotation.stalledRun?.token) ?? VersionID("login-check-\(index)")
+            let token = (isAfterRecovery ? nil : rotation.stalledRun?.token) ?? VersionID("login-check-\(index)")
             rotation.check = RotationCheck(
                 function: function, token: token, version: version, invocation: key, isLoginCheck: true)
             // Writes that no runner checks would otherwise push the rotations out of the history.
-            if login.isAfterRecovery { rotation.appendEvent(.testStarted, of: token, .testSecret, at: mutation.at) }
+            if isAfterRecovery { rotation.appendEvent(.testStarted, of: token, .testSecret, at: mutation.at) }
         }
     }
 }

@@ -17,6 +17,7 @@ extension Transition {
     mutating func execute(_ command: RotationCommand, on secret: SecretReference, in txn: inout WriteTransaction) throws
         -> Outcome
     {
+        if command == .restoreSecret { _ = try restoreSecret(secret, in: &txn) }
         let record = try requireLiveSecret(secret, in: txn)
         let oldRotation = try store.rotations.rotation(of: record, in: txn)
         var update = RotationUpdate(record: record, rotation: oldRotation)
@@ -39,7 +40,11 @@ extension Transition {
                 &update.rotation, of: &update.record, checksLogin: checksLogin, prefersOwnFunction: prefersOwnFunction,
                 in: &txn)
         case .reschedule: update.rotation.reschedule(at: mutation.latestTime)
-        case .cancel: update.rotation.disable(at: mutation.at)
+        case .checkLoginIfDue: try requestDailyCheck(&update.rotation, in: txn)
+        case .cancel: update.rotation.turnOff(byDeletion: false, at: mutation.at, mutation.level)
+        case .restoreSecret:
+            try resumeAfterRestore(&update.rotation, of: record, in: txn)
+            responseVersion = nil
         case .retry:
             guard responseVersion != nil else { throw StoreFailure.rotation(.notInProgress) }
             guard oldRotation.run?.phase != .paused else { throw StoreFailure.rotation(.disabled) }
@@ -160,10 +165,17 @@ extension Transition {
                 result, functionKind: try databaseFunctionKind(for: oldRotation, in: txn), at: mutation.at,
                 mutation.level)
         }
-        if result.report.isCurrentLoginRefused, oldRotation.triesCurrentLogin(in: key),
+        if oldRotation.triesCurrentLogin(in: key),
             try store.rotations.watchesLogin(of: oldRotation, at: mutation.level, in: txn)
         {
-            update.rotation.recordRefusedLogin(of: record.reference, at: mutation.at)
+            if result.report.isCurrentLoginRefused {
+                update.rotation.recordRefusedLogin(of: record.reference, at: mutation.at)
+            }
+            if mutation.level >= .v0_14 {
+                let isCheck = oldRotation.check?.invocation == key || oldRotation.run?.isTest == true
+                update.rotation.recordEvidence(
+                    result, of: isCheck ? nil : oldRotation.run?.step, secret: record.number, at: mutation.at)
+            }
         }
         try save(update, replacing: record, oldRotation, in: &txn)
     }

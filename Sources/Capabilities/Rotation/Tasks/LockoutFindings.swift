@@ -26,11 +26,7 @@ struct LockoutFindings: Sendable {
         for (account, lockouts) in try lockouts(in: scope, at: now) {
             let arns = try names.arns(of: lockouts.filter { $0.arn == nil }.map(\.secretNumber), in: account)
             let all = try lockouts.compactMap { try finding(for: $0, arn: $0.arn ?? arns[$0.secretNumber]) }
-            let listed = all.prefix(scope.listedMax)
-            findings += listed
-            if all.count > listed.count, let last = listed.last {
-                findings.append(last.overflow(all.count - listed.count))
-            }
+            findings += scope.listing(all) { $0 }
         }
         return findings
     }
@@ -48,7 +44,8 @@ struct LockoutFindings: Sendable {
                     else { continue }
                     let arn = try store.rotations.rotationWithARN(row: entry.key, of: group.account, in: txn)?.arn
                     let (text, advice) =
-                        cause == .refused ? describeRefusal(of: rotation) : try describeUnfinished(rotation, in: txn)
+                        cause == .refused
+                        ? try describeRefusal(of: rotation, in: txn) : try describeUnfinished(rotation, in: txn)
                     lockouts[group.account, default: []].append(
                         Lockout(secretNumber: number, arn: arn, since: entry.time, text: text, advice: advice))
                 }
@@ -57,8 +54,16 @@ struct LockoutFindings: Sendable {
         }
     }
 
-    private func describeRefusal(of rotation: SecretRotation) -> (String, Advice) {
+    private func describeRefusal(of rotation: SecretRotation, in txn: borrowing ReadTransaction) throws -> (
+        String, Advice
+    ) {
         let text = "The database refuses the secret's current login, so applications cannot log in."
+        guard try store.rotations.rotatesSharedLogin(rotation, in: txn) else {
+            return (
+                text + " Its function is gone. Correct the login, and set the rotation up again.",
+                { "conclave secret rotate \($0)" }
+            )
+        }
         let wait =
             if rotation.login?.postponedCheckAt != nil {
                 " The last write is checked within 5 minutes, or at once by 'conclave rotation check'."

@@ -24,6 +24,8 @@ final class RotationFindings: Sendable {
         var isReported = false
     }
 
+    let dailyChecks: DailyLoginChecks
+    let neededSecrets: NeededSecrets
     private let store: StateStore
     private let lockouts: LockoutFindings
     private let unscheduledLogins: UnscheduledLoginFindings
@@ -32,6 +34,8 @@ final class RotationFindings: Sendable {
     init(store: StateStore) {
         self.store = store
         let names = SecretNameScanner(store: store)
+        dailyChecks = DailyLoginChecks(store: store, names: names)
+        neededSecrets = NeededSecrets(store: store, names: names)
         lockouts = LockoutFindings(store: store, names: names)
         unscheduledLogins = UnscheduledLoginFindings(store: store, names: names)
     }
@@ -56,7 +60,10 @@ final class RotationFindings: Sendable {
     /// Returns the per-secret findings: lockouts, rotations that are failing or overdue, and logins in doubt or
     /// without a schedule.
     func findings(in scope: FindingScope, at now: Timestamp) throws -> [Finding] {
-        let namedFindings = try lockouts.findings(in: scope, at: now) + unscheduledLogins.findings(in: scope)
+        let namedFindings =
+            try lockouts.findings(in: scope, at: now) + unscheduledLogins.findings(in: scope)
+            + dailyChecks.findings(in: scope, at: now)
+            + NeededSecretFindings(store: store, needs: neededSecrets).findings(in: scope)
         return try store.withIndex(RotationGroup.self) { index, txn in
             var findings = namedFindings
             for (group, entries) in index.entries where scope.includes(group.account) {

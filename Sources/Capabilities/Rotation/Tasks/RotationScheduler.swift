@@ -1,16 +1,18 @@
 internal import Logging
 package import State
 
-/// Starts rotations and retries when they are due, and expires invocations that have timed out. It only proposes
-/// commands; `apply` decides.
+/// Starts rotations, retries and daily checks when they are due, and expires invocations that have timed out. It only
+/// proposes commands; `apply` decides.
 package struct RotationScheduler: LeaderTask {
     private static let proposalsMax = 200
     private static let pollInterval = Duration.seconds(1)
 
     private let logger: Logger
     private let gate: (any RotationGate)?
+    private let dailyChecks: DailyLoginChecks
 
-    init(logger: Logger, gate: (any RotationGate)?) {
+    init(logger: Logger, gate: (any RotationGate)?, dailyChecks: DailyLoginChecks) {
+        self.dailyChecks = dailyChecks
         self.logger = logger
         self.gate = gate
     }
@@ -36,7 +38,9 @@ package struct RotationScheduler: LeaderTask {
 
     private func proposeDueCommands(with state: StateHandle) async throws -> Int {
         let now = state.now
-        let dueCommands = try state.store.rotations.dueCommands(by: now, limit: Self.proposalsMax, gate: gate)
+        var dueCommands = try state.store.rotations.dueCommands(by: now, limit: Self.proposalsMax, gate: gate)
+        // The round after a full batch starts at once.
+        if dueCommands.count < Self.proposalsMax { dueCommands += try dailyChecks.dueCommands(by: now, gate: gate) }
         try await state.propose(all: dueCommands, at: now).throwIfAllRefused()
         return dueCommands.count
     }

@@ -13,12 +13,8 @@ struct UnscheduledLoginFindings: Sendable {
         var findings: [Finding] = []
         for (account, numbers) in try unscheduledSecrets(in: scope) {
             let arns = try names.arns(of: numbers, in: account)
-            let all = try numbers.compactMap { arns[$0] }.filter(names.isLivePrimary).map(Self.finding)
-            let listed = all.prefix(scope.listedMax)
-            findings += listed
-            if all.count > listed.count, let last = listed.last {
-                findings.append(last.overflow(all.count - listed.count))
-            }
+            findings += scope.listing(
+                try numbers.compactMap { arns[$0] }.filter(names.isLivePrimary), finding: Self.finding)
         }
         return findings
     }

@@ -93,7 +93,12 @@ extension Call {
         let material = try material(of: stored)
         let output: Output
         do { output = try decrypt(material) } catch { throw reportDecryptionFailure(error) }
-        services.state.accessRecorder.record(stored, at: now)
+        // Otherwise no rotated login, and no administrator's, would ever look unused.
+        if let claim = principal.runnerClaim, Session.RunnerClaim.isDailyCheck(number: claim.number) {
+            state.audit?.add { $0.add(.detail, AuditField.dailyCheckDetail) }
+        } else {
+            services.state.accessRecorder.record(stored, at: now)
+        }
         state.audit?.add { $0.add(reading: stored) }
         return output
     }

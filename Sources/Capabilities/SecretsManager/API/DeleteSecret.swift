@@ -1,6 +1,7 @@
 internal import API
 internal import JSON
 internal import Policies
+internal import Rotation
 internal import Secrets
 internal import State
 
@@ -15,12 +16,15 @@ enum DeleteSecret: SecretOperation {
         let secretID: String
         let windowDays: Int64?
         let force: Bool?
+        /// Conclave's own member; see ``DeletionGuard``.
+        let keepsIfNeeded: Bool
         var isForced: Bool { force == true }
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
             windowDays = members.optional("RecoveryWindowInDays", Shapes.recoveryWindowInDays)
             force = members.optional("ForceDeleteWithoutRecovery", BooleanShape())
+            keepsIfNeeded = members.flag("KeepIfNeeded")
         }
     }
 
@@ -44,7 +48,7 @@ enum DeleteSecret: SecretOperation {
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
         let mode = try deletionMode(input)
-        return try checkGuards(of: secret, call).flatMap { _ throws(APIError) in
+        return try checkGuards(of: secret, asksAll: input.keepsIfNeeded, call).flatMap { _ throws(APIError) in
             guard !input.isForced else { return try forceDelete(secret, call) }
             return try call.change(secret) { secret in .deleteSecret(secret, mode) }.map { outcome throws(APIError) in
                 try output(outcome)
@@ -53,23 +57,33 @@ enum DeleteSecret: SecretOperation {
     }
 
     /// Fails if a ``DeletionGuard`` refuses the deletion.
-    private static func checkGuards(of target: SecretTarget, _ call: Call) throws(APIError) -> Reply<Void> {
+    private static func checkGuards(of target: SecretTarget, asksAll: Bool, _ call: Call) throws(APIError) -> Reply<
+        Void
+    > {
         let guards = call.services.state.components(of: (any DeletionGuard).self)
         guard !guards.isEmpty, let address = target.address else { return .now(()) }
         // Only a guarded secret waits for the changes of all others.
-        return try call.waitUntilVisible(address.key.resource).flatMap { _ throws(APIError) -> Reply<String?> in
-            let isGuarded = try call.store.runQuery { store in
-                guard let record = try store.secrets.record(at: address) else { return false }
-                return try guards.contains { try $0.applies(to: record, in: store) }
+        return try call.waitUntilVisible(address.key.resource).flatMap {
+            _ throws(APIError) -> Reply<DeletionRefusal?> in
+            let asked = try call.store.runQuery { store -> [any DeletionGuard] in
+                guard let record = try store.secrets.record(at: address) else { return [] }
+                return try guards.filter { try asksAll || $0.applies(to: record, in: store) }
             }
-            guard isGuarded else { return .now(nil) }
-            return try call.read { store in
+            guard !asked.isEmpty else { return .now(nil) }
+            return try call.readOffloaded(as: .query) { store in
                 guard let record = try store.secrets.record(at: address) else { return nil }
-                return try guards.compactMap { try $0.refusal(toDelete: record, in: store) }.first
+                return try asked.compactMap { try $0.refusal(toDelete: record, in: store) }.first
             }
         }.map { refusal throws(APIError) in
-            if let refusal { throw APIError(.invalidRequest, refusal) }
+            guard let refusal else { return }
+            throw APIError(.invalidRequest, refusal.message(refusal.secrets.filter { mayDescribe($0, call) }))
         }
+    }
+
+    private static func mayDescribe(_ secret: SecretARN, _ call: Call) -> Bool {
+        let id = secret.description
+        let check = try? call.services.authorizer.check(.secret(try call.target(id), id: id), call)
+        return (try? check?.isAllowed(Action("secretsmanager:DescribeSecret"))) == true
     }
 
     /// Also succeeds if another deletion comes first, since the secret is gone either way.
@@ -119,11 +133,36 @@ enum DeleteSecret: SecretOperation {
 enum RestoreSecret: SecretOperation {
     static let name = "RestoreSecret"
 
-    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
-        SecretOutput
-    > {
-        try call.change(secret) { secret in .restoreSecret(secret) }.map { outcome throws(APIError) in
-            try SecretOutput(outcome)
+    struct Input: SecretInput {
+        let secretID: String
+        /// Conclave's own member: also turns the rotation on that the deletion has turned off. That needs no further
+        /// right, as turning it off needed none.
+        let resumesRotation: Bool
+
+        init(reading members: inout Members) {
+            secretID = members.required("SecretId", Shapes.secretID)
+            resumesRotation = members.flag("ResumeRotation")
+        }
+    }
+
+    struct Output: OutputStructure {
+        let secret: SecretOutput
+        let hasResumedRotation: Bool
+
+        func write(to json: inout JSONWriter) {
+            secret.write(to: &json)
+            if hasResumedRotation { json.member("RotationResumed", true) }
+        }
+    }
+
+    static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
+        let found: Reply<SecretRecord?> = input.resumesRotation ? try call.find(secret) : .now(nil)
+        return try found.flatMap { record throws(APIError) in
+            let resumes = record?.rotation?.settings?.isOffByDeletion == true && record?.primaryRegion == nil
+            return try call.change(secret) { resumes ? .rotation($0, .restoreSecret) : .restoreSecret($0) }.map {
+                outcome throws(APIError) in
+                Output(secret: try SecretOutput(outcome), hasResumedRotation: resumes)
+            }
         }
     }
 }

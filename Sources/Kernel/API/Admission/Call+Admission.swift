@@ -22,16 +22,17 @@ extension Call {
     /// in between.
     ///
     /// - Parameter byteCount: The memory that the job holds in addition to the call's input.
+    /// - Parameter jobCost: The job's class, if only rare calls of a `light` operation have such a job.
     /// - Returns: The job's result. Fails with ThrottlingException if the queue is full and the caller exceeds its
     ///   share, or if the job waits too long.
     package func offload<Value: Sendable>(
-        extraByteCount byteCount: Int = 0, _ job: @escaping @Sendable () throws -> Value
+        extraByteCount byteCount: Int = 0, as jobCost: CostClass? = nil, _ job: @escaping @Sendable () throws -> Value
     ) throws(APIError) -> Reply<Value> {
         // An operation that offloads work must declare a cost class other than `light`.
-        guard endpoint.cost != .light else { throw .internalFailure }
+        guard jobCost ?? endpoint.cost != .light else { throw .internalFailure }
         let promise = eventLoop.makePromise(of: Value.self)
         let (cost, threads): (CostClass, NIOThreadPool) =
-            switch endpoint.cost {
+            switch jobCost ?? endpoint.cost {
             case .revocation: (.revocation, revocationThreads)
             case .keyGeneration: (.keyGeneration, keyGenerationThreads)
             default: (.query, queryThreads)
@@ -47,11 +48,13 @@ extension Call {
     }
 
     /// Like ``read(_:)``, but runs a potentially slow query off the event loop.
-    package func readOffloaded<Value: Sendable>(_ query: @escaping @Sendable (StateStore) throws -> Value)
+    package func readOffloaded<Value: Sendable>(
+        as jobCost: CostClass? = nil, _ query: @escaping @Sendable (StateStore) throws -> Value
+    )
         throws(APIError) -> Reply<Value>
     {
         try waitUntilVisible().flatMap { [cluster = services.state] _ throws(APIError) in
-            try offload { try cluster.query(query) }
+            try offload(as: jobCost) { try cluster.query(query) }
         }
     }
 

@@ -52,6 +52,11 @@ package struct Session: Hashable, Sendable {
         /// A random value that distinguishes this lease from other leases on the same invocation.
         package var nonce: UInt64
 
+        /// Set in the number of the cluster's daily check of a login. Direct invocations set the bit above it.
+        package static let dailyCheckBit: UInt64 = 1 << 62
+
+        package static func isDailyCheck(number: UInt64) -> Bool { number >> 62 == 1 }
+
         package init(account: String, number: UInt64, nonce: UInt64) {
             self.account = account
             self.number = number

@@ -87,6 +87,7 @@ package struct AuditTally: ReadingStep {
     }
 
     private mutating func addSecretReads(of frame: RecordFrame) {
+        for (field, text) in frame.fields where field == .detail && text.equals(AuditField.dailyCheckDetail) { return }
         var secret: UnsafeRawBufferPointer?
         for (field, text) in frame.fields {
             if field == .resource { secret = text }

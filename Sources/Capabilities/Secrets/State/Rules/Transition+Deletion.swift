@@ -1,5 +1,5 @@
-import LMDB
-import State
+package import LMDB
+package import State
 
 /// DeleteSecret, RestoreSecret, and the removal of secrets whose window has passed.
 extension Transition {
@@ -31,7 +31,7 @@ extension Transition {
 
     /// Succeeds also for a secret that is not scheduled, whose `LastChangedDate` moves all the same (reference, section 3.11). In
     /// release 0.1 it did not.
-    mutating func restoreSecret(_ secret: SecretReference, in txn: inout WriteTransaction) throws -> Outcome {
+    package mutating func restoreSecret(_ secret: SecretReference, in txn: inout WriteTransaction) throws -> Outcome {
         var record = try requireSecret(secret, in: txn)
         guard record.deletion != nil || mutation.level >= .v0_2 else { return .secret(arn(record)) }
         let place = SecretSortKeys(record)
