@@ -38,7 +38,7 @@ struct FirstRotationCheck {
         }
         let test: RotationTest
         do {
-            test = try await RotationTest(of: secret.arn, function: function, client: client)
+            test = try await RotationTest(of: secret.arn, function: function, login: plan?.binding, client: client)
         } catch let refusal as ClientFailure where refusal.code != nil && !refusal.isRetryable {
             return plan == nil ? .notNeeded : .impossible(reason: ": \(refusal)")
         }

@@ -75,7 +75,7 @@ struct RotationSetup {
         switch plan.status {
         case "unchanged":
             if confirmation.isDryRun, let text = plan.text { FileHandles.printToStandardError(text) }
-            try refuseToEnd(plan.copies)
+            try refuseToEnd(plan.copies, unreadableCount: Self.count(plan.json["UnreadableCopies"]))
             return named
         case "noLogin":
             guard presentFunction == nil || hasOptions else { return nil }
@@ -100,14 +100,28 @@ struct RotationSetup {
         guard function == presentFunction, !hasOptions else {
             return answer?.status == 404 ? nil : try await requirePlan(function: function)
         }
-        guard try await !client.lacksPermission("secretsmanager:GetSecretValue", on: metadata.arn) else { return nil }
         do {
-            return try await requirePlan(function: answer == nil ? function : named)
+            if try await !client.lacksPermission("secretsmanager:GetSecretValue", on: metadata.arn) {
+                return try await requirePlan(function: answer == nil ? function : named)
+            }
         } catch let error as ClientFailure where error.code != nil && !error.isRetryable {
-            // For example, the value's KMS key is closed to the caller. RotateSecret has its own conditions.
-            return nil
+            // For example, the value's KMS key is closed to the caller.
         }
+        try refuseToEnd([], unreadableCount: try await countCopies())
+        return nil
     }
+
+    /// Somebody who may not read the value learns no names, since those would confirm a guessed password.
+    private func countCopies() async throws -> Int {
+        guard try await !client.lacksPermission("conclave:DescribeRotation", on: metadata.arn) else { return 0 }
+        let answer = try await client.call("DescribeRotation", of: "Conclave", isIdempotent: true) { json in
+            json.member("SecretId", metadata.arn)
+            json.member("CountCopies", true)
+        }
+        return Self.count(try answer.successBody()["CopyCount"])
+    }
+
+    private static func count(_ json: JSONValue?) -> Int { json?.integer(in: 0...1_000_000_000).map { Int($0) } ?? 0 }
 
     private func requirePlan(function: String? = nil) async throws -> PlanView {
         var secondsLeft = Self.runnerWaitSeconds
@@ -127,9 +141,10 @@ struct RotationSetup {
         }
     }
 
-    private func refuseToEnd(_ copies: [String]) throws {
-        guard !copies.isEmpty else { return }
-        let list = copies.map { "\n  " + $0 }.joined()
+    private func refuseToEnd(_ copies: [String], unreadableCount: Int) throws {
+        let hidden = unreadableCount == 0 ? [] : ["\(unreadableCount.counted("secret")) that you cannot see"]
+        let list = (copies + hidden).map { "\n  " + $0 }.joined()
+        guard !list.isEmpty else { return }
         guard isForced else {
             throw CommandFailure(
                 "\(metadata.name) is not rotated, since these copies of its login would stop working:\(list)\n"
@@ -196,8 +211,8 @@ struct RotationSetup {
         switch outcome {
         case .passed(let notes):
             for note in notes { FileHandles.printToStandardError("Note: \(note).") }
-            guard let refusal = try await bind(function) else { return }
-            cause = "its login could not be bound: \(refusal)"
+            guard let obstacle = try await bind(function) else { return }
+            cause = obstacle
         case .failed(let detail, let isUnreachable):
             cause = "the check of its login failed: \(detail)"
             if function.plan == nil {
@@ -224,9 +239,13 @@ struct RotationSetup {
                 + "No password has changed. Fix the cause, and run this command again.\(hint)")
     }
 
-    /// Stores the plan's login together with the function. Returns the cause of a refusal.
+    /// Stores the plan's login together with the function. Returns what has prevented that.
     private func bind(_ function: Function) async throws -> String? {
         guard let binding = function.plan?.binding else { return nil }
+        // Only a login that has passed its check learns of copies that the caller may not read.
+        let plan = try await requirePlan(function: function.registration == nil ? function.arn : nil)
+        guard !plan.isRefused else { return "its plan is now refused. \(plan.refusal)" }
+        guard plan.binding == binding else { return "its login has changed meanwhile." }
         let answer = try await client.call("BindLogin", of: "Conclave", isIdempotent: true) { json in
             json.member("SecretId", metadata.arn)
             json.member("FunctionName", function.arn)
@@ -234,7 +253,7 @@ struct RotationSetup {
         }
         // After a server error, the secret may yet switch to the function.
         if answer.status >= 500 { try answer.successBody() }
-        return answer.status == 200 ? nil : answer.refusal
+        return answer.status == 200 ? nil : "its login could not be bound: \(answer.refusal)"
     }
 
     /// Removes the function of the earlier set-up, whose role could still read the secret.

@@ -93,7 +93,14 @@ struct SecretRotate: AsyncParsableCommand {
         Interruption.startDeferring()
         let rules = Schedule.Rules(
             schedule, resetsWindow: reset.contains(.window), stored: metadata.json["RotationRules"])
-        let token = try await start(with: function?.arn, rules, &client, functionClient: setup.functionClient)
+        let token: String
+        do {
+            token = try await start(with: function?.arn, rules, &client, functionClient: setup.functionClient)
+        } catch {
+            // The binding may have switched the function already.
+            await setup.removeFunction(replacedBy: function)
+            throw error
+        }
         do {
             let notes = try await waitForRotation(
                 to: token, by: function?.arn ?? metadata.json["RotationLambdaARN"]?.text, waiter, client,

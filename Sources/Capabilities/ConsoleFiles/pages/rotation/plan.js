@@ -154,7 +154,7 @@ export function planQuestions() {
   }
 
   /** @param {string} [failedStage] The stage at which a check has failed. */
-  function showAfter(failedStage) {
+  function showAfter(failedStage = "") {
     if (["network", "connection"].includes(failedStage)) fields.host.hidden = fields.tls.hidden = false;
   }
 
