@@ -6,7 +6,11 @@ import { queryRequest } from "./query.js";
 
 const jsonService = (service, prefix) => (action, members) => call(jsonRequest(service, prefix, action, members));
 
-export const secrets = jsonService("secretsmanager", "secretsmanager");
+/** Conclave's own members of AWS's operations, which keep a rotation working. */
+const ROTATION_SAFEGUARDS = { DeleteSecret: { KeepIfNeeded: true }, RestoreSecret: { ResumeRotation: true } };
+const secretsManager = jsonService("secretsmanager", "secretsmanager");
+
+export const secrets = (action, members) => secretsManager(action, { ...ROTATION_SAFEGUARDS[action], ...members });
 export const ssm = jsonService("ssm", "AmazonSSM");
 export const kms = jsonService("kms", "TrentService");
 export const cloudTrail = jsonService("cloudtrail", "CloudTrail_20131101");

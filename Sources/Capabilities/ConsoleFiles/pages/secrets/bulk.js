@@ -84,9 +84,9 @@ export function newSelection(reload, place) {
 /**
  * Asks for confirmation once, then changes each secret with separate calls. `prepare` reads the form and returns the
  * steps to run for each secret. After a partial failure the dialog stays open, lists the failed secrets with reasons,
- * and retries only those.
+ * and retries only those. With `dependsOnOrder`, a refused secret is tried again as long as others succeed.
  */
-function askForAll(all, settle, { verb, content, label = verb, tone, prepare, done }) {
+function askForAll(all, settle, { verb, content, label = verb, tone, prepare, done, dependsOnOrder }) {
   let left = all;
   const what = count(all.length, "secret");
   const names = h(".stack", h("ul.chosen", { tabindex: 0, "aria-label": "Selected secrets" }, all.map((secret) => h("li", secret.Name))));
@@ -102,8 +102,12 @@ function askForAll(all, settle, { verb, content, label = verb, tone, prepare, do
         await step(secret);
         fill(progress, `${passed.push(secret)} of ${left.length}…`);
       };
-      const failed = await inTurns(succeeded, work, () => names.isConnected);
-      failed.forEach((error, secret) => errors.set(secret, error));
+      for (let waiting = succeeded; waiting.length; ) {
+        const failed = await inTurns(waiting, work, () => names.isConnected);
+        failed.forEach((error, secret) => errors.set(secret, error));
+        const goesOn = dependsOnOrder && failed.size < waiting.length;
+        waiting = goesOn ? waiting.filter((secret) => failed.get(secret)?.code === "InvalidRequest") : [];
+      }
       succeeded = passed;
     }
     fill(progress);
@@ -191,6 +195,8 @@ function remove(all, settle) {
     label: "Schedule deletion",
     tone: "bad",
     prepare,
+    // A secret that a rotation needs can go once the rotated one has.
+    dependsOnOrder: true,
     done: (what) => `Scheduled ${what} for deletion.`,
   });
 }
