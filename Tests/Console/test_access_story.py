@@ -52,7 +52,7 @@ def database(story_cluster, tmp_path):
         running_runner(story_cluster, tmp_path, "--trust-file", database.authority.file),
     ):
         node.client().create_secret(Name=SECRET, SecretString=json.dumps(database.new_user()))
-        rotated = command(node, "secret", "rotate", SECRET, "--every", "30d")
+        rotated = command(node, "secret", "rotate", SECRET, "--every", "30d", "--yes")
         assert rotated.returncode == 0, rotated.stderr
         yield database
 

@@ -11,10 +11,10 @@ from urllib.parse import urlsplit
 import pytest
 
 from support.audit import records, wait_for_records
-from support.functions import Invocation, command, register, rotation, wait_for_event
+from support.functions import Invocation, call, command, receive, register, rotation, wait_for_event
 from support.keys import user
 from support.marks import LONG
-from support.node import executable
+from support.node import executable, new_value
 from support.relay import relay
 from support.secret_cli import current_value, make_folder
 from support.waiting import wait_for
@@ -22,6 +22,7 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("everyday", "rotation")
 
 TO_ROTATE = ["secretsmanager:DescribeSecret", "secretsmanager:RotateSecret", "lambda:InvokeFunction"]
+TO_CHECK = ["conclave:TestRotation", "conclave:DescribeRotation"]
 TO_REGISTER = [
     "secretsmanager:GetSecretValue",
     *(f"lambda:{action}" for action in ("GetFunctionConfiguration", "CreateFunction", "AddPermission")),
@@ -49,8 +50,8 @@ def run_steps(node, function, count=4):
         Invocation(node, function).perform_step("new").end()
 
 
-def function_of(sm, name):
-    return wait_for(lambda: sm.describe_secret(SecretId=name).get("RotationLambdaARN"), 60, "the rotation", every=0.1)
+def json_login(user="app", **members):
+    return {"host": "db.invalid", "username": user, "password": new_value(), **members}
 
 
 @pytest.mark.parametrize(
@@ -62,30 +63,46 @@ def function_of(sm, name):
     ],
 )
 def test_a_login_gets_its_function_with_the_documented_rights(node, cli, sm, login, kind):
-    folder = make_folder(sm, {"keeper": "x"})
+    folder = make_folder(sm, {"keeper": json_login("keeper", engine=login["engine"])})
     name = folder + "app.db"
-    sm.create_secret(Name=name, SecretString=json.dumps(login).replace("keeper", folder + "keeper"))
-    assert "iam:CreateRole" in cli.as_identity(user(node, *TO_ROTATE, TO_REGISTER[0])).refusal("rotate", name)
-    # This leaves the function behind, as an interruption would.
-    assert "RotateSecret" in cli.as_identity(user(node, TO_ROTATE[0], *TO_REGISTER)).refusal("rotate", name)
-    operator = cli.as_identity(user(node, *TO_ROTATE, *TO_REGISTER))
-    with started(operator, "secret", "rotate", name, "--every", "30d") as process:
-        run_steps(node, function_of(sm, name))
+    sm.create_secret(Name=name, SecretString=json.dumps(json_login(**login)).replace("keeper", folder + "keeper"))
+    function = call(node, "PlanRotation", SecretId=name)["Function"]["Name"]
+    receive(node, function)
+
+    def refusal(*rights):
+        return cli.as_identity(user(node, *rights)).refusal("rotate", name, "--yes")
+
+    assert "add --yes" in cli.refusal("rotate", name)
+    assert "iam:CreateRole" in refusal(*TO_ROTATE, *TO_CHECK, TO_REGISTER[0])
+    # Without the right to delete it, each of these leaves the function behind, as an interruption would.
+    assert "conclave:TestRotation" in refusal(*TO_ROTATE, *TO_REGISTER)
+    assert "RotateSecret" in refusal(TO_ROTATE[0], TO_ROTATE[2], *TO_CHECK, *TO_REGISTER)
+    operator = cli.as_identity(user(node, *TO_ROTATE, *TO_CHECK, *TO_REGISTER))
+    with started(operator, "secret", "rotate", name, "--every", "30d", "--yes") as process:
+        Invocation(node, function).end()
+        run_steps(node, function)
         status, output = finish(process)
-    assert status == 0 and f"Rotated {name}" in output and f"({kind})" in output and "next rotation" in output
-    assert (f"may read {folder}keeper" in output) == ("masterarn" in login)
+    assert status == 0 and f"Rotated {name}" in output and "next rotation" in output
+    assert (f"managed by {folder}keeper" in output) == ("masterarn" in login)
+    configuration = node.client(service="lambda").get_function_configuration(FunctionName=function)
+    assert configuration["Handler"] == f"conclave.{kind}"
+    assert rotation(node, name)["BoundLogin"]["User"] == "app"
     assert current_value(sm, name) == "new"
     assert sm.describe_secret(SecretId=name)["RotationRules"] == {"AutomaticallyAfterDays": 30}
 
 
 @LONG
 def test_nothing_is_registered_for_input_that_cannot_work(node, cli, sm):
-    folder = make_folder(sm, {"token": "x", "wide": {"engine": "mysql", "masterarn": "*"}, "gone": {"engine": "mysql"}})
+    wide = json_login(engine="mysql", masterarn="*")
+    folder = make_folder(sm, {"token": "x", "wide": wide, "gone": {"engine": "mysql"}})
     sm.delete_secret(SecretId=folder + "gone")
+    generated = register(node)
     before = command(node, "function", "list").stdout
     assert "--kind generated" in cli.refusal("rotate", folder + "token")
-    assert "must name the administrator's secret" in cli.refusal("rotate", folder + "wide")
+    assert "administrator's secret does not exist" in cli.refusal("rotate", folder + "wide", "--yes")
     assert "secret restore" in cli.refusal("rotate", folder + "gone")
+    plain = ("rotate", folder + "token", "--function", generated, "--tls", "off")
+    assert "built-in database function" in cli.refusal(*plain, status=64)
     mistyped = ("rotate", folder + "token", "--function", "mistyped")
     assert "there is no function 'arn:aws:lambda:" in cli.refusal(*mistyped)
     unchecked = cli.as_identity(user(node, *TO_ROTATE)).attempt(*mistyped)

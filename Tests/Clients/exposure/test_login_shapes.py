@@ -67,7 +67,7 @@ def test_login_is_listed_and_rotated_while_a_known_password_works(node, provider
     # The environment's APP_NAME might be a secret.
     rest = ["partly-changed"] if shape == "members" else []
     with login.runner():
-        login.cli("rotate", login.name, "--function", login.function, "--every", "30d")
+        login.cli("rotate", login.name, "--function", login.function, "--yes", "--every", "30d")
         assert database.accepts(login.first) == keeps_previous
         assert states() == (["previous-login"] if keeps_previous else rest)
         # An edit moves AWSPREVIOUS off the password that still works.
@@ -93,7 +93,7 @@ def test_rotation_after_an_access_ends_the_previous_login_too(node, provider, da
     put_grant(node, Team=team, Pattern=login.name, Approvers=approvers, RotateAfter=True)
     person = Person(node, provider, team)
     with login.runner():
-        login.cli("rotate", login.name, "--function", login.function, "--every", "30d")
+        login.cli("rotate", login.name, "--function", login.function, "--yes", "--every", "30d")
         request = Person(node, provider, approvers).approve(person.request(login.name))["RequestId"]
         seen = login.decode(person.sm.get_secret_value(SecretId=login.name)["SecretString"])
         call(node, None, "EndAccessRequest", RequestId=request)

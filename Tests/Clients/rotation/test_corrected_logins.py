@@ -118,7 +118,7 @@ def test_rotation_finishes_if_only_the_pending_password_logs_in(conclave, server
     for users in strategies(server):
         login = RotatedLogin(conclave, server, users)
         with login.runner():
-            login.cli("rotate", login.name, "--function", login.function)
+            login.cli("rotate", login.name, "--function", login.function, "--yes")
         login.rotate_until("testSecret")
         pending = login.read("AWSPENDING")
         login.write(way, "password", new_value())
@@ -134,7 +134,7 @@ def test_rotation_finishes_if_only_the_pending_password_logs_in(conclave, server
 def test_edits_between_rotations_are_kept_and_the_password_changes(conclave, server):
     login = RotatedLogin(conclave, server)
     with login.runner():
-        login.cli("rotate", login.name, "--function", login.function)
+        login.cli("rotate", login.name, "--function", login.function, "--yes")
         for team in ("a", "b"):
             login.write("member", "team", team)
         before = login.read()

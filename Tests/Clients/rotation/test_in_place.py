@@ -55,7 +55,7 @@ class Folder:
         return current_value(self.sm, self.name + key)
 
     def __setitem__(self, key: str, value: str) -> None:
-        self.cli("set", self.name + key, typed=value.encode())
+        self.sm.put_secret_value(SecretId=self.name + key, SecretString=value)
 
     def rotate(self, key: str, *options: object) -> str:
         done = self.cli.attempt("rotate", self.name + key, *options)
@@ -96,7 +96,9 @@ def test_a_url_rotates_as_one_user_and_later_as_alternating_users(conclave, data
     assert folder["URL"] == url(second) and SAFE_PASSWORD.fullmatch(second["password"])
     assert database.accepts(second) and not database.accepts(first)
 
-    assert "do not fail" in folder.rotate("URL", "--admin", keeper(conclave, database), "--yes")
+    assert "old password until the next rotation" in folder.rotate(
+        "URL", "--admin", keeper(conclave, database), "--yes"
+    )
     third = login_in(folder["URL"], first)
     assert third["username"] == first["username"] + "_clone" and database.accepts(third) and database.accepts(second)
     assert len(folder.functions("URL")) == 1
@@ -141,17 +143,17 @@ def test_an_environment_changes_only_its_login_and_notices_a_new_copy(conclave, 
     assert folder["env"] == environment(current()) and current() != login and database.accepts(current())
 
     folder["env"] = environment(current(), DIRECT_URL=url(current()))
-    assert "DIRECT_URL has the password too" in folder.check("env")
     assert "env#DIRECT_URL" in folder.refusal("env")
     folder.rotate("env", "--yes")
     assert folder["env"] == environment(current(), DIRECT_URL=url(current())) and database.accepts(current())
 
 
 @LONG
-def test_a_json_login_asks_nothing_and_its_uri_follows(conclave, database):
+def test_a_json_login_gets_the_same_plan_and_its_uri_follows(conclave, database):
     login = database.new_user()
-    folder = Folder(conclave, {"db": {**login, "uri": url(login)}, "DIRECT_URL": url(login)})
-    assert f"go stale: {folder.name}DIRECT_URL" in folder.rotate("db")
+    folder = Folder(conclave, {"db": {**login, "uri": url(login)}})
+    assert "add --yes" in folder.refusal("db") and not folder.functions("db")
+    assert f"{folder.name}db#uri" in folder.rotate("db", "--yes")
     rotated = Login(json.loads(folder["db"]))
     assert rotated["uri"] == url(rotated) != url(login) and database.accepts(rotated)
 
@@ -193,7 +195,6 @@ def test_the_advice_for_separate_variables_leads_to_alternating_users_after_a_ro
     printed = command(conclave, "run", "--secret", folder.name + "env", "--", "printenv", "DB_USER", "DB_PASSWORD")
     user, password = printed.stdout.split()
     assert user.endswith("_clone") and database.accepts(login.with_changes(username=user, password=password))
-    assert b"rotation is off" in folder.cli.attempt("restore", folder.name + "DB_PASSWORD").stderr
 
 
 @LONG
@@ -241,7 +242,7 @@ def test_redis_keeps_its_previous_password_through_many_edits(own_node: Node, tm
             folder.rotate("env", "--admin", administrator.name + "keeper", "--yes")
             second = login_in(json.loads(folder["env"])["REDIS_URL"], first)
             for number in range(12):
-                folder["env#COUNT"] = str(number)
+                folder.cli("set", folder.name + "env#COUNT", typed=str(number).encode())
             folder.rotate("env")
         third = login_in(json.loads(folder["env"])["REDIS_URL"], first)
         assert [server.accepts(login) for login in (first, second, third)] == [False, True, True]

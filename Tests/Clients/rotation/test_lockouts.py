@@ -42,25 +42,29 @@ def test_first_rotation_changes_nothing_until_the_login_works(own_node, database
 
     before = state()
     with untrusting_runner(own_node):
-        assert "--trust-file" in login.cli.refusal("rotate", login.name, "--every", "30d")
+        assert "--trust-file" in login.cli.refusal("rotate", login.name, "--every", "30d", "--yes")
         assert state() == before
         login.write("member", "ssl", "verify-ca")
-        assert "needs a runner that has" in login.cli.refusal("rotate", login.name, "--function", login.function)
+        assert "needs a runner that has" in login.cli.refusal(
+            "rotate", login.name, "--function", login.function, "--yes"
+        )
         login.client.create_secret(Name="corrected", SecretString=json.dumps(login.first.with_changes(ssl=False)))
         login.cli("copy", "corrected", login.name, "--overwrite")
-        login.cli("rotate", login.name, "--every", "30d")
+        login.client.delete_secret(SecretId="corrected", ForceDeleteWithoutRecovery=True)
+        login.cli("rotate", login.name, "--every", "30d", "--yes")
     assert database.accepts(login.read()) and not database.accepts(login.first)
 
 
 @LONG
-def test_first_rotation_is_queued_without_a_runner_and_may_use_the_previous_password(own_node, database):
-    queued, mistyped = (RotatedLogin(own_node, database) for _ in range(2))
-    assert "no runner" in queued.cli.refusal("rotate", queued.name, "--timeout-seconds", 1)
-    mistyped.write("put", "password", new_value())
-    with queued.runner():
-        queued.wait_for_state("idle")
-        mistyped.cli("rotate", mistyped.name)
-    assert database.accepts(queued.read()) and database.accepts(mistyped.read())
+def test_first_rotation_needs_a_runner_and_may_use_the_previous_password(own_node, database):
+    login = RotatedLogin(own_node, database)
+    functions = command(own_node, "function", "list").stdout
+    assert "no runner" in login.cli.refusal("rotate", login.name, "--yes")
+    assert login.state() == "off" and command(own_node, "function", "list").stdout == functions
+    login.write("put", "password", new_value())
+    with login.runner():
+        login.cli("rotate", login.name, "--yes")
+    assert database.accepts(login.read())
 
 
 @LONG
@@ -137,11 +141,11 @@ def test_lockouts_of_0_11_0_end_after_the_upgrade(stored_case):
 def test_md5_password_that_the_server_refuses_is_taken_back(own_node, database):
     login = RotatedLogin(own_node, database, password_encryption="md5")
     with login.runner():
-        assert 'Remove "password_encryption"' in login.cli.refusal("rotate", login.name)
+        assert 'Remove "password_encryption"' in login.cli.refusal("rotate", login.name, "--yes")
     assert database.accepts(login.first)
     login.write("put", "password_encryption", None)
     with login.runner():
-        version = login.cli.json("rotate", login.name)["version_id"]
+        version = login.cli.json("rotate", login.name, "--yes")["version_id"]
     assert database.accepts(login.read()) and login.client.get_secret_value(SecretId=login.name)["VersionId"] == version
 
 
@@ -185,7 +189,7 @@ def test_another_account_does_not_get_the_pending_password(own_node, database):
 def test_rollback_to_the_other_user_leaves_both_logins_working(own_node, database):
     login = RotatedLogin(own_node, database, "alternating")
     with login.runner():
-        login.cli("rotate", login.name, "--function", login.function)
+        login.cli("rotate", login.name, "--function", login.function, "--yes")
     in_use = login.read()
     login.rotate_until("setSecret")
     login.cli("rollback", login.name)
@@ -218,7 +222,7 @@ def test_saved_file_rotates_and_storing_it_again_warns(own_node, database):
     saved = json.dumps(login.first, indent=2).replace("\n", "\r\n").encode("utf-8-sig")
     login.cli("set", login.name, typed=saved)
     with login.runner():
-        login.cli("rotate", login.name)
+        login.cli("rotate", login.name, "--yes")
         assert (
             f"conclave secret rollback {login.name}"
             in login.cli.attempt("set", login.name, typed=saved).stderr.decode()

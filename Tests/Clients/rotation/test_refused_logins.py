@@ -42,7 +42,7 @@ def follow(node, finding):
 def test_refused_write_is_a_lockout_until_it_is_undone(own_node, server):
     login = RotatedLogin(own_node, server)
     with login.runner():
-        login.cli("rotate", login.name, "--function", login.function)
+        login.cli("rotate", login.name, "--function", login.function, "--yes")
         working = login.read()
         assert CHECKED in login.cli.attempt("set", f"{login.name}#password", "--generate").stderr.decode()
         login.write("member", "team", "shop")
@@ -66,7 +66,7 @@ def test_refused_write_is_a_lockout_until_it_is_undone(own_node, server):
 def test_rollback_is_checked_and_repaired(own_node, server, repair):
     login = RotatedLogin(own_node, server)
     with login.runner():
-        login.cli("rotate", login.name, "--function", login.function)
+        login.cli("rotate", login.name, "--function", login.function, "--yes")
         assert CHECKED in login.cli.attempt("rollback", login.name).stderr.decode()
         login.wait_for_finding("rotation-lockout")
         if repair == "password":
@@ -84,7 +84,7 @@ def test_check_tells_a_refused_user_from_a_refused_administrator(own_node, serve
     login = RotatedLogin(own_node, server, "alternating")
     keeper = login.first["masterarn"]
     with login.runner():
-        login.cli("rotate", login.name, "--function", login.function)
+        login.cli("rotate", login.name, "--function", login.function, "--yes")
         wrong = server.administrator.with_changes(password=new_value())
         login.client.put_secret_value(SecretId=keeper, SecretString=json.dumps(wrong))
         assert command(own_node, "rotation", "check", login.name).returncode == 1
