@@ -165,8 +165,13 @@ extension UndoPlanner {
         }
         var newValue: (kind: ValueKind, bytes: SecretBytes)?
         var material: KeyMaterial?
-        if let version = targetRecord.version(labelled: .current), try !hasValue(of: version, in: target, current) {
-            guard !current.isRotating else { return .leave("a rotation is under way") }
+        if let version = targetRecord.version(labelled: .current),
+            case let follower = try followerValue(of: version, in: target),
+            try !(follower?.isCurrent(in: current, store.keyring) ?? hasValue(of: version, in: target, current))
+        {
+            guard !current.isRotating, follower?.isOwnerRotating != true else {
+                return .leave("a rotation is under way")
+            }
             let isFull = record.versions.count >= StateLimits.versionsPerSecretMax
             let evictable = record.versions.first {
                 !$0.isLabelled && !labelledVersions.contains($0.id) && $0.createdAt.isOldEnoughToEvict(at: now)
@@ -185,12 +190,13 @@ extension UndoPlanner {
                         plan.widenedAttributes.append("KMS key")
                     }
                     plan.restored.insert("value", at: 0)
-                    newValue = (version.kind, bytes)
+                    newValue = (version.kind, follower?.bytes ?? bytes)
+                    if follower?.hasNewerLogin == true { plan.notes.append("it gets the current login of its owner") }
                     if isFull { plan.evictedVersion = evictable?.id.rawValue }
                     if material == nil, target.secret.material(of: version.id) != nil {
                         plan.notes.append(Self.defaultKeyNote)
                     }
-                } else if record.version(version.id) != nil {
+                } else if record.version(version.id) != nil, follower?.hasNewerLogin != true {
                     plan.restored.insert("value", at: 0)
                     plan.notes.append("it has no room for a version, so AWSCURRENT moves back")
                     commands.append(move(.current, to: version.id, of: record))

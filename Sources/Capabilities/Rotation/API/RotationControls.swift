@@ -67,6 +67,10 @@ package enum TestRotation: SecretOperation {
                 try role.require(
                     FunctionRole.requiredOperations, on: SecretAddress(key: record.key, suffix: record.suffix), call)
                 try role.requireKey(of: record, call)
+                // Once the function is in use, a follower must not keep the owner's login from being checked.
+                if function.arn.qualified != record.rotation?.settings?.function {
+                    try role.requireFollowers(of: function, call)
+                }
                 let current = try call.read { try $0.rotations.report(of: record).rotation }
                 return try current.flatMap { rotation throws(APIError) in
                     guard let run = rotation.stalledRun else { return try startTest(function, record, call) }

@@ -100,6 +100,7 @@ struct RotationStatus: OutputStructure {
     private var isSwitchingOver = false
     private let login: LoginReport
     private var isPersonalLogin = false
+    private var followers: FollowerReport?
 
     init(of record: SecretRecord, hasDetails: Bool, gate: (any RotationGate)?, at now: Timestamp, in store: StateStore)
         throws
@@ -109,6 +110,7 @@ struct RotationStatus: OutputStructure {
         self.hasDetails = hasDetails
         login = try LoginReport(of: report, at: now, in: store)
         if hasDetails {
+            followers = try FollowerReport(of: record, in: store)
             isPersonalLogin = try store.environment.read { txn in
                 try store.rotations.loginKind(of: report.rotation, in: txn) == .personal
             }
@@ -144,6 +146,7 @@ struct RotationStatus: OutputStructure {
         if rotation.check?.isLoginCheck == false { json.member("Checking", true) }
         if let since = rotation.failingSince { json.member("FailingSince", since) }
         guard hasDetails else { return }
+        followers?.write(to: &json)
         json.member("RollbackVersionId", ifPresent: rotation.rollbackVersion?.rawValue)
         let notes = rotation.lastRotationNotes
         if !notes.isEmpty { json.array("Notes", notes) { $0.string($1) } }

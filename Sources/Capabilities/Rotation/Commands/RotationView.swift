@@ -82,6 +82,10 @@ struct RotationView: Encodable {
     let notes: [String]?
     /// Nil unless sessions of a personal login may have outlasted the last rotation. Then the cause and the remedy.
     let remainingSessions: String?
+    /// The URLs that rotate with this secret; nil if there are none.
+    let followers: [String]?
+    /// Nil unless this secret is a follower.
+    let owner: String?
 
     init(_ json: JSONValue) {
         name = json["Name"]?.text ?? ""
@@ -105,6 +109,8 @@ struct RotationView: Encodable {
         rollbackVersionId = json["RollbackVersionId"]?.text
         notes = json["Notes"] == nil ? nil : json.list("Notes").compactMap(\.text)
         remainingSessions = json["RemainingSessions"]?.text
+        followers = json["Followers"] == nil ? nil : json.list("Followers").compactMap(\.text)
+        owner = json["Owner"]?.text
         login = json["Login"]?.text
         loginCheck = json["LoginCheck"]?.text
         failures = json["Failures"]?.integer(in: 0...Int.max) ?? 0
@@ -134,6 +140,7 @@ struct RotationView: Encodable {
         case .running: "running: \(step), on the runner '\(runner ?? "")'"
         case .failing: "failing: try \(failures) ended at \(step)"
         case .paused: "paused: rotation was switched off at \(step); RotateSecret resumes it"
+        case .off where owner != nil: "follower: the rotation of \(owner ?? "") writes it"
         case .off where dormant != nil:
             "off, dormant since a promotion: '\(ClusterPermissions.Hold.rotationDormant.command())' starts it"
         case .replica where dormant != nil: "replica: its rotation is dormant in the region of its primary"
@@ -171,7 +178,7 @@ struct RotationView: Encodable {
         let fields: [(String, String?)] = [
             ("state", stateDescription), ("locked out", lockoutDescription), ("held", holdReason), ("login", login),
             ("login check", loginCheck), ("function", function),
-            ("schedule", schedule),
+            ("schedule", schedule), ("followers", followers?.joined(separator: ", ")),
             ("last rotated", lastRotated),
             ("warning", remainingSessions.map { "open sessions may remain: \($0)" }),
             ("notes", notes?.joined(separator: ". ")),

@@ -61,7 +61,7 @@ export async function createFunction({ name, kind, variables, role, rotating, re
     throw new Error(`Another function is called ${name}. ${isPlanned ? "Delete it under Rotation, Functions" : "Choose another name under More settings"}.`);
   }
   try {
-    if (!role) await makeRole(name, rotating, reading);
+    if (!role) await makeRole(name, rotating, reading, variables?.LOGIN_COPIES?.split(","));
     const fn = found ?? (await lambda("CreateFunction", "POST", "", { FunctionName: name, Runtime: "provided.al2023", Timeout: 30, MemorySize: 256, Code: {}, ...settings }));
     // A conflict means that the permission exists.
     await unless("ResourceConflict", permitRotation(name)).catch(async (error) => {

@@ -17,7 +17,7 @@ export const roleARN = (functionName) => arnOf("iam", `role${PATH}${roleName(fun
 export const hasOwnRole = (fn) => fn.Role === roleARN(fn.FunctionName);
 
 /** Returns the node's `TrustPolicy`, `Policy` and `Additions` for these secrets, whose names may contain `*`. */
-async function policiesFor(FunctionName, Rotating, Reading) {
+async function policiesFor(FunctionName, Rotating, Reading, Followers) {
   const arns = new Map();
   for (const name of [...Rotating, ...Reading].filter((name) => !/[*?]/.test(name))) {
     const found = await secrets("DescribeSecret", { SecretId: name }).catch((error) => {
@@ -25,7 +25,7 @@ async function policiesFor(FunctionName, Rotating, Reading) {
     });
     if ([found?.ARN, found?.Name].includes(name)) arns.set(name, found.ARN);
   }
-  return conclave("DescribeFunctionRole", { FunctionName, Rotating, Reading, SecretArns: Object.fromEntries(arns) });
+  return conclave("DescribeFunctionRole", { FunctionName, Rotating, Reading, Followers, SecretArns: Object.fromEntries(arns) });
 }
 
 async function exists(functionName) {
@@ -33,10 +33,10 @@ async function exists(functionName) {
   return found?.Role.Arn === roleARN(functionName);
 }
 
-/** Creates the role. `rotating` and `reading` are secret names, which may contain `*`. */
-export async function makeRole(functionName, rotating, reading) {
+/** Creates the role. `rotating` and `reading` are secret names, which may contain `*`; `followers` are the ends of ARNs. */
+export async function makeRole(functionName, rotating, reading, followers) {
   const RoleName = roleName(functionName);
-  const { TrustPolicy, Policy } = await policiesFor(functionName, rotating, reading);
+  const { TrustPolicy, Policy } = await policiesFor(functionName, rotating, reading, followers);
   // An existing role may be left over from an interrupted setup, and is reused.
   await unless("EntityAlreadyExists", iam("CreateRole", { RoleName, Path: PATH, AssumeRolePolicyDocument: TrustPolicy }));
   if (!(await exists(functionName))) throw new Error(`Another role is called ${RoleName}. Choose another name for the function.`);

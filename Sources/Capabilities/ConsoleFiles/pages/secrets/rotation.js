@@ -14,7 +14,7 @@ import { openSetup, rotateNow } from "../rotation/setup.js";
 import { asRotation, clusterPauseNotice, stateBadge } from "../rotation/state.js";
 import { ask, button, changeButton } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
-import { ago, badge, card, count, facts, live, quiet, table, time } from "../ui/layout.js";
+import { ago, badge, card, count, facts, link, live, quiet, table, time } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
 import { noteIfLacking } from "../ui/rights.js";
 import { withState } from "./badges.js";
@@ -71,7 +71,10 @@ function checkButton(secret, rotation) {
   return changeButton("Check the login", () => startCheck(secret), "The check has begun.", { needs });
 }
 
+const rotationLink = (name) => link(name, "secrets", name, "rotation");
+
 function settingsCard(secret, rotation) {
+  if (rotation.Owner) return card("Rotation", [], h("p", "This URL rotates with ", rotationLink(rotation.Owner), ", which has the same database login."));
   const { RotationLambdaARN: functionARN, RotationRules: rules } = rotation;
   const needs = rotateNeeds(secret, rotation);
   const toSetup = (label, tone) => button(label, () => openSetup(secret.ARN), { tone, needs: needs[0] });
@@ -98,6 +101,7 @@ function settingsCard(secret, rotation) {
     "Last rotated": moment(rotation.LastRotatedDate) ?? "Never",
     "Next rotation": !rotation.VersionId && secret.isEditable && moment(rotation.NextTryDate),
     "Next rotation by": !rotation.Events && moment(rotation.NextRotationDate),
+    Followers: rotation.Followers?.map((name) => h("div", rotationLink(name))),
     Function: h("span", { title: functionARN }, functionName(functionARN)),
   });
   return card("Rotation", secret.isEditable && actions, settings, limit("rotate this secret or change its rotation"));
