@@ -39,6 +39,12 @@ protocol DatabaseSession {
     /// Fails if `ensureAlternateUser` would fail. Changes nothing.
     func dryRunEnsureAlternateUser(_ alternateUser: String, clonedFrom sourceSession: Self) throws(Failure) -> Warnings
 
+    /// Logs in as the application's client would.
+    static func openAsApplication(_ login: Login, as label: LoginLabel) throws(Failure) -> Self
+
+    /// Looks for evidence that the application's client, with these defaults, ends up with another login.
+    func clientMismatch(_ defaults: ClientDefaults, alternates: Bool) throws(Failure) -> ClientMismatch?
+
     /// Logs in as the administrator of alternating users.
     static func openAsAdministrator(_ login: Login) throws(Failure) -> Self
 
@@ -50,6 +56,13 @@ protocol DatabaseSession {
 
 extension DatabaseSession {
     static func openAsAdministrator(_ login: Login) throws(Failure) -> Self { try open(login, as: .administrator) }
+
+    static func openAsApplication(_ login: Login, as label: LoginLabel) throws(Failure) -> Self {
+        try open(login, as: label)
+    }
+
+    /// A login to Redshift always has a database.
+    func clientMismatch(_ defaults: ClientDefaults, alternates: Bool) throws(Failure) -> ClientMismatch? { nil }
 
     /// Redshift's administrator is a superuser.
     func statementsForMissingRights(toCreate alternateUser: String, clonedFrom sourceSession: Self) throws(Failure)

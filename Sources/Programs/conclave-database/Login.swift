@@ -24,6 +24,8 @@ struct Login {
     let wantsMD5: Bool
     let format: LoginFormat
     private let engine: Engine
+    /// Whether the login has a setting for TLS, which `--tls off` does not override.
+    private let hasTLSSetting: Bool
 
     /// - Parameter name: How error messages refer to the value.
     init(_ value: DatabaseSecret?, named name: String, for engine: Engine) throws(Failure) {
@@ -69,6 +71,7 @@ struct Login {
         guard let port, port > 0 else { throw invalidField("port", "a number from 1 to 65535") }
         self.port = port
 
+        hasTLSSetting = members["ssl"] != nil
         switch members["ssl"] {
         case nil: encryption = Self.isLoopback(host) ? .verifiedTLSOrPlaintext : .verifiedTLS
         case .flag(let isOn): encryption = isOn ? .verifiedTLS : .plaintext
@@ -94,8 +97,8 @@ struct Login {
 
     var server: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 
-    var tlsAdvice: String { format.tlsAdvice(for: engine) }
-    var turningTLSOff: String { format.turningTLSOff(for: engine) }
+    var tlsAdvice: String { format.tlsAdvice(orElse: turningTLSOff) }
+    var turningTLSOff: String { format.turningTLSOff(for: engine, isDemanded: hasTLSSetting) }
 
     func connectsLike(_ other: Login) -> Bool { encryption == other.encryption && database == other.database }
 
@@ -126,7 +129,7 @@ struct Login {
         text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_".contains($0)) } || IPAddress(text) != nil
     }
 
-    private static func isLoopback(_ host: String) -> Bool {
+    static func isLoopback(_ host: String) -> Bool {
         host == "localhost" || host == "::1" || (!host.contains(":") && IPAddress(host)?.isLoopback == true)
     }
 }

@@ -15,7 +15,7 @@ enum LoginFormat {
     static let administratorCommand = "'conclave secret rotate SECRET --admin ADMIN_SECRET'"
 
     /// What to do about a failed TLS connection, safest first.
-    func tlsAdvice(for engine: Engine) -> String {
+    func tlsAdvice(orElse turningTLSOff: String) -> String {
         let verifyCA =
             switch self {
             case .json: #"set "ssl": "verify-ca""#
@@ -24,17 +24,20 @@ enum LoginFormat {
             }
         return """
             Start the runner with the server's CA, or its self-signed certificate, as --trust-file. If the certificate \
-            does not name the host, also \(verifyCA). As a last resort, \(turningTLSOff(for: engine))
+            does not name the host, also \(verifyCA). As a last resort, \(turningTLSOff)
             """
     }
 
     /// A clause that says how to connect without TLS.
-    func turningTLSOff(for engine: Engine) -> String {
+    func turningTLSOff(for engine: Engine, isDemanded: Bool) -> String {
         switch self {
         case .json: #""ssl": false turns TLS off"#
-        case .jsonWithOptions, .inPlace: "--tls off lets 'conclave secret rotate' connect without TLS"
+        case .jsonWithOptions, .inPlace:
+            (isDemanded ? "remove any demand for TLS from the login, such as ssl=true; then " : "")
+                + "--tls off lets 'conclave secret rotate' connect without TLS"
         case .administratorURL:
-            "\(engine == .valkey ? "redis://" : "?sslmode=disable") in the administrator's URL turns TLS off"
+            (engine == .valkey ? "redis://" : "?sslmode=disable" + (isDemanded ? " as the only TLS option" : ""))
+                + " in the administrator's URL turns TLS off"
         }
     }
 

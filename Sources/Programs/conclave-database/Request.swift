@@ -24,6 +24,8 @@ struct Request: Decodable {
     let shape: String?
     /// How the administrator's login is stored: `json` or `url`.
     let administratorShape: String?
+    /// Nil if the application's client has nothing to fill in.
+    let clientDefaults: ClientDefaults?
     /// For a personal user: the secret's account and name, and the role of which the user is a member.
     let owner: String?
     let role: String?

@@ -32,9 +32,11 @@ struct RotationSteps<Database: DatabaseSession> {
             do throws(Failure) { warnings = try session.retireOldPassword() } catch { warnings = [error.reason] }
             return result("The new password is set already.", label, warnings)
         }
+        // After any other login the application is locked out already, and only this rotation repairs that.
+        let warnings = label == .current ? try checkClient(of: session) : []
         try checkSettings(of: pending, with: login)
         try session.setOwnPassword(pending.password)
-        return result("The new password is set.", label, try session.retireOldPassword())
+        return result("The new password is set.", label, try warnings + session.retireOldPassword())
     }
 
     /// Logs in as the other user only if the current one is refused: the new password fails until it is set, and
@@ -50,11 +52,19 @@ struct RotationSteps<Database: DatabaseSession> {
                 "The new password is set already.", label,
                 ["AWSCURRENT is refused, so the two users' rights were not compared"])
         }
+        let clientWarnings = try checkClient(of: session)
         try checkSettings(of: pending, with: currentLogin)
         let warnings = try asAdministrator(administrator, of: session) { administrator throws(Failure) in
             try administrator.ensureAlternateUser(pending, clonedFrom: session)
         }
-        return result("The new password is set.", label, warnings)
+        return result("The new password is set.", label, clientWarnings + warnings)
+    }
+
+    /// Fails if the application's own client would not get the login that the rotation tests.
+    private func checkClient(of session: Database) throws(Failure) -> Warnings {
+        guard let defaults = request.clientDefaults else { return [] }
+        return try session.clientMismatch(defaults, alternates: request.users == .alternating)?
+            .enforce(isDryRun: request.action == .check) ?? []
     }
 
     /// Runs `work` in the administrator's session. If the server refuses it, says how to grant what is missing.
@@ -74,7 +84,7 @@ struct RotationSteps<Database: DatabaseSession> {
     /// Fails unless the pending version's settings reach the server, since testSecret and applications will use them.
     private func checkSettings(of pending: Login, with workingLogin: Login) throws(Failure) {
         guard !pending.connectsLike(workingLogin) else { return }
-        _ = try Database.open(pending.withCredentials(of: workingLogin), as: .pendingSettings)
+        _ = try Database.openAsApplication(pending.withCredentials(of: workingLogin), as: .pendingSettings)
     }
 
     private func testPendingPassword() throws(Failure) -> StepResult {
@@ -105,19 +115,21 @@ struct RotationSteps<Database: DatabaseSession> {
             if label != .current { try session.checkNoSameNameAccount(has: currentLogin.password) }
             let warnings =
                 label == .current
-                ? [] : ["the database has the password of AWSPENDING and refuses AWSCURRENT: retry the rotation"]
+                ? try checkClient(of: session)
+                : ["the database has the password of AWSPENDING and refuses AWSCURRENT: retry the rotation"]
             return result(
                 "\(connectionSummary(session, label)) Rights: the user may change its password.", label,
                 try warnings + session.dryRunSetOwnPassword())
         }
         let administrator = try administratorLogin()
         let session = try logIn(currentLogin, .current)
+        let clientWarnings = try checkClient(of: session)
         let warnings = try asAdministrator(administrator, of: session) { administrator throws(Failure) in
             try administrator.dryRunEnsureAlternateUser(currentLogin.alternateUser, clonedFrom: session)
         }
         return result(
             "\(connectionSummary(session, .current)) Rights: the administrator may set up the other user.", .current,
-            warnings
+            clientWarnings + warnings
         )
     }
 
@@ -135,7 +147,7 @@ struct RotationSteps<Database: DatabaseSession> {
     // MARK: Logging in
 
     private func logIn(_ login: Login, _ label: LoginLabel) throws(Failure) -> Database {
-        let session = try Database.open(login, as: label)
+        let session = try Database.openAsApplication(login, as: label)
         try session.confirmLogin()
         return session
     }

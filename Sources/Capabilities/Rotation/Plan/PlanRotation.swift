@@ -31,6 +31,8 @@ enum PlanRotation: Operation {
         var user: String?
         let engine: LoginEngine?
         let tls: TLSMode?
+        /// Other addresses of the login's database, such as a pooler's.
+        let sameDatabase: [String]
         let passwordSettings: [String: String]
         let allowsCopies: Bool
 
@@ -46,6 +48,8 @@ enum PlanRotation: Operation {
                 .flatMap(LoginEngine.init(rawValue:))
             tls = members.optional("Tls", StringShape(oneOf: TLSMode.allCases.map(\.rawValue)))
                 .flatMap(TLSMode.init(rawValue:))
+            let addresses = StringListShape(count: 0...LoginSources.loginsMax, element: StringShape(1...1_024))
+            sameDatabase = members.optional("SameDatabase", addresses) ?? []
             let settings = StringMapShape(
                 key: StringShape(oneOf: PresentFunction.settingNames), value: StringShape(0...256))
             passwordSettings = members.optional("PasswordSettings", settings) ?? [:]
@@ -53,7 +57,9 @@ enum PlanRotation: Operation {
         }
 
         /// Whether the caller says something about the login itself, rather than about how it rotates.
-        var describesLogin: Bool { member != nil || host != nil || user != nil || engine != nil }
+        var describesLogin: Bool {
+            member != nil || host != nil || user != nil || engine != nil || !sameDatabase.isEmpty
+        }
         var hasOptions: Bool { describesLogin || administrator != nil || tls != nil || !passwordSettings.isEmpty }
     }
 

@@ -99,6 +99,7 @@ struct RotationPlan: OutputStructure {
         json.member("Server", ifPresent: login.server?.description)
         json.member("User", ifPresent: login.user?.printable)
         json.member("Database", ifPresent: login.database?.printable)
+        json.array("SameDatabase", shape.confirmedAddresses(of: login)) { $0.string($1.printable) }
         json.member("Tls", login.tls?.rawValue ?? "default")
         json.member("Administrator", ifPresent: planned.administrator)
         json.member(

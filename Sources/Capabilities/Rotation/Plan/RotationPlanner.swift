@@ -55,12 +55,14 @@ struct RotationPlanner {
                 "You may not read \(sibling), which is part of the login. Ask for that right to change the set-up.")
         }
         guard var shape = try await findShape() else { return .noLogin }
-        let login = try shape.read(value)
+        var login = try shape.read(value)
         guard let engine = login.engine else { throw LoginRefusal.otherEngine }
         result.login = RotationPlan.Login(
             shape: shape, login: login, administrator: shape.administrator ?? masterARN(of: login))
         let administrator = try await findAdministrator(for: login, of: &shape)
         let kind = kind(for: engine, hasAdministrator: administrator != nil)
+        try confirmPlaces(of: &shape, hasAdministrator: administrator != nil, leftAlone: [])
+        login = try shape.read(value)
         try compareWithConfirmedLogin(login, shape, kind)
         let planned = RotationPlan.Login(shape: shape, login: login, administrator: administrator)
         result.login = planned

@@ -52,15 +52,18 @@ package struct LoginParts: Sendable {
         return suffix.first.map(".@|".contains) == false ? nil : String(suffix)
     }
 
+    /// Whether the text has only the characters of hosts, ports and sockets.
+    package static func isAddress(_ text: String) -> Bool {
+        text.utf8.count <= 1_024 && text.utf8.allSatisfy { $0.isASCIIAlphanumeric || $0.isAny(of: ".-_:,[]%/?=") }
+    }
+
     /// - Parameter socket: The options of a URL that lead its client to a socket instead of the host.
     mutating func setServer(_ text: String, socket: String = "") throws(LoginRefusal) {
         let isList = text.contains(",")
         let isSocket = text.isEmpty || !socket.isEmpty || text.contains("/") || text.lowercased().hasPrefix("%2f")
         server = isList || isSocket ? nil : LoginServer(text)
         let written = server?.description ?? text + socket
-        guard server != nil || isList || isSocket, written.utf8.count <= 1_024,
-            written.utf8.allSatisfy({ $0.isASCIIAlphanumeric || $0.isAny(of: ".-_:,[]%/?=") })
-        else {
+        guard server != nil || isList || isSocket, Self.isAddress(written) else {
             throw LoginRefusal(.form, "The host is no name or IP address, or the port is no number from 1 to 65535.")
         }
         writtenServer = written

@@ -4,6 +4,10 @@ package struct LoginRefusal: Error, Equatable, Sendable {
     package enum Code: String, Sendable {
         /// Nothing but another value.
         case form
+        /// The edit of the value that the message describes, or consent to leave its ``members`` alone.
+        case value
+        /// Confirmation that the addresses in ``members`` lead to the login's database.
+        case address
         /// A choice among ``members``.
         case member
         case engine, host, user, tls, administrator

@@ -63,7 +63,7 @@ extension LoginRefusal {
         var seen: Set<String> = []
         let list = places.prefix(LoginSources.loginsMax)
         return LoginRefusal(
-            .form,
+            .address,
             "The login is also used at another address: "
                 + list.map { "\($0.name) names \($0.parts.address)" }.joined(separator: ", ")
                 + ". A new password works there only if that is the same database, such as a pooler or a replica.",

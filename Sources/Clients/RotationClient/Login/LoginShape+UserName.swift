@@ -10,6 +10,8 @@ package struct ClientDefaults: Equatable, Sendable {
     package var urlOmitsDatabase = false
     /// For MySQL's C library, `localhost` means the socket, on which the server may choose another account.
     package var mayUseSocket = false
+
+    package init() {}
 }
 
 /// Finds what else depends on the user's name, and so must change with it or be refused.
@@ -52,7 +54,7 @@ extension LoginShape {
             let members = NamedValues(membersOf: value), let url = urls(named: [name], in: members).first?.parts,
             let user = url.user, user != url.engine?.defaultUser, user != (try read(value).user)
         else { return }
-        throw LoginRefusal(.form, "\(name) names another user than \(member). Remove the user from that URL.")
+        throw LoginRefusal(.value, "\(name) names another user than \(member). Remove the user from that URL.")
     }
 
     /// Returns the URLs without a password that name the user, and so change with it.
@@ -110,13 +112,13 @@ extension LoginShape {
 
 extension LoginRefusal {
     package static let noDatabase = LoginRefusal(
-        .form,
+        .value,
         "The URL names no database, so PostgreSQL's clients take the user's name for it, and that changes with "
             + "alternating users. Add the database to the URL, as in postgres://HOST/DATABASE.")
 
     fileprivate static func staleUser(in members: [String]) -> LoginRefusal {
         LoginRefusal(
-            .form,
+            .value,
             "The user's name is also in \(members.prefix(LoginSources.loginsMax).joined(separator: ", ")), where a "
                 + "rotation cannot change it. Remove it there, so that the application takes it from the login's member.",
             members: members)

@@ -20,6 +20,12 @@ struct LoginOptions: ParsableArguments {
     @Option(help: "HOST[:PORT][/DATABASE] of the primary server, if the login names none that a runner can reach.")
     var host: String?
 
+    @Option(
+        help: .init(
+            "Another HOST[:PORT] of the same database, such as a pooler's. URLs with that address then rotate too. Repeatable.",
+            valueName: "address"))
+    var sameDatabase: [String] = []
+
     @Option(help: "The database user, if no secret or member names it.")
     var user: String?
 
@@ -29,10 +35,14 @@ struct LoginOptions: ParsableArguments {
     @Flag(help: "Rotate although other secrets or members have the password, and go stale.")
     var allowCopies = false
 
-    var isGiven: Bool { admin != nil || tls != nil || host != nil || user != nil || engine != nil }
+    var isGiven: Bool {
+        admin != nil || tls != nil || host != nil || user != nil || engine != nil || !sameDatabase.isEmpty
+    }
 
     func validate() throws {
-        for (flag, text) in [("--admin", admin), ("--host", host), ("--user", user)] {
+        for (flag, text) in [("--admin", admin), ("--host", host), ("--user", user)]
+            + sameDatabase.map({ ("--same-database", $0) })
+        {
             guard text?.isEmpty != true else { throw ValidationError("\(flag) is empty") }
             // The message must not repeat a URL, which has a password.
             guard text?.contains("://") != true else {
@@ -49,6 +59,7 @@ struct LoginOptions: ParsableArguments {
         json.member("AdminSecretId", ifPresent: admin)
         json.member("Tls", ifPresent: tls?.rawValue)
         json.member("Host", ifPresent: host)
+        if !sameDatabase.isEmpty { json.array("SameDatabase", sameDatabase) { $0.string($1) } }
         json.member("User", ifPresent: user)
         json.member("Engine", ifPresent: engine?.rawValue)
     }

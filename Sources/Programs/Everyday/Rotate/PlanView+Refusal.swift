@@ -12,6 +12,14 @@ extension PlanView {
             case .form:
                 "'conclave secret edit \(name)\(ConnectionFlags().suffix)' changes the value. For a form that cannot rotate in place, rotate a JSON login "
                     + "and build the value from it, as docs/use/run.md#map-variables shows. For another server, give --function."
+            case .value:
+                "'conclave secret edit' changes a value."
+                    + (refusal?["Members"] == nil
+                        ? "" : " If a member is not for this login, add --not-a-copy \("\(name)#MEMBER".shellQuoted).")
+            case .address where refusal?["Members"] == nil: nil
+            case .address:
+                "If it is, add\(texts("Members", in: refusal).map { " --same-database \($0.shellQuoted)" }.joined()). "
+                    + "If it is another server, add --not-a-copy with the secret's name, or with \("\(name)#MEMBER".shellQuoted) for a member."
             case .member:
                 "Name one, and repeat your options:"
                     + texts("Members", in: refusal).map {

@@ -67,7 +67,7 @@ struct PlanView {
     private func rows(of login: JSONValue) -> [(label: String, lines: [String])] {
         let changed = login["OtherUser"] == nil ? "the password" : "the user and the password"
         return [
-            ("Server", [Self.server(of: login)]),
+            ("Server", [Self.server(of: login)] + texts("SameDatabase", in: login).map { "also reached at \($0)" }),
             ("User", [Self.user(of: login)]),
             ("Before", json["FormerLogin"].map { [Self.server(of: $0), "user \(Self.user(of: $0))"] } ?? []),
             ("Changes", ["\(changed) in \(texts("Changes", in: login).joined(separator: ", "))"]),

@@ -105,6 +105,9 @@ struct DatabaseStrategy: LoginStrategy {
         var request = try request(action, userMode, secret, current: current, pending: pending)
         if action == "set" { request.set("abandoned", try secret.credentials(in: await secret.abandonedValues())) }
         if action == "check" { request.set("isFirstRotation", .bool(try await !secret.hasRotationFunction())) }
+        if action != "test", let defaults = try await secret.clientDefaults(in: value) {
+            request.set("clientDefaults", defaults)
+        }
         if let previous = try await secret.previousValue().flatMap({ try? secret.login(in: $0) }) {
             request.set("previous", previous.object.json)
         }
@@ -116,5 +119,6 @@ struct DatabaseStrategy: LoginStrategy {
         }
         return try await helper.send(request.text, for: secret.invocation)
             .adding(note: action == "test" ? nil : secret.staleMemberNote(for: value))
+            .adding(note: action == "test" ? nil : secret.placesNote(for: value, alternates: alternatesUsers))
     }
 }

@@ -2,7 +2,7 @@
 /// repeat.
 struct MySQLSession: DatabaseSession {
     let connection: MySQLConnection
-    private let login: Login
+    let login: Login
 
     init(_ login: Login, caFile: String?) throws(Failure) {
         self.login = login
@@ -37,11 +37,12 @@ struct MySQLSession: DatabaseSession {
 
     func ensureAlternateUser(_ alternateLogin: Login, clonedFrom sourceSession: Self) throws(Failure) -> Warnings {
         try pair(of: sourceSession, and: alternateLogin.user).ensureAlternateUser(alternateLogin)
+            + sourceSession.definerWarnings()
     }
 
     func dryRunEnsureAlternateUser(_ alternateUser: String, clonedFrom sourceSession: Self) throws(Failure) -> Warnings
     {
-        try pair(of: sourceSession, and: alternateUser).dryRun()
+        try pair(of: sourceSession, and: alternateUser).dryRun() + sourceSession.definerWarnings()
     }
 
     /// Statements about accounts need no database, and a new administrator may not use the application's yet.

@@ -39,16 +39,39 @@ extension PostgreSQLConnection {
         }
     }
 
-    /// Returns the line numbers of pg_hba.conf rules that name one of the two users and have no equivalent for the
-    /// other. Empty if this session may not read the rules.
-    func asymmetricHBALines(_ first: String, _ second: String) throws(Failure) -> [String] {
+    /// Returns the numbers of the pg_hba.conf lines that take a password from `user`, where no line admits `other` from
+    /// all the same addresses. Empty if this session may not read the rules.
+    ///
+    /// - Parameter database: Nil for any.
+    func hbaLines(admitting user: String, butNot other: String, to database: String?) throws(Failure) -> [String] {
         let privilegeCheck =
             "has_table_privilege('pg_hba_file_rules', 'SELECT') AND has_function_privilege('pg_hba_file_rules()', 'EXECUTE')"
         guard try run("SELECT \(privilegeCheck)") == [["t"]] else { return [] }
+        let database = database?.asLiteral ?? "NULL::text"
         return try run(
             """
-            SELECT min(line_number) FROM pg_hba_file_rules, unnest(user_name) name WHERE name IN (\(first.asLiteral), \(second.asLiteral))
-            GROUP BY type, database, address, netmask, auth_method, options HAVING count(DISTINCT name) = 1 ORDER BY 1
+            WITH RECURSIVE member(who, role) AS (
+                SELECT rolname::text, oid FROM pg_roles WHERE rolname IN (\(user.asLiteral), \(other.asLiteral))
+                UNION SELECT who, roleid FROM member JOIN pg_auth_members m ON m.member = role
+            ), name AS (SELECT who, rolname::text AS role FROM member JOIN pg_roles ON oid = role
+            ), rule AS (
+                SELECT DISTINCT who, line_number, type, address, auth_method, netmask::inet AS mask,
+                    CASE WHEN netmask IS NOT NULL THEN address::inet END AS network
+                FROM pg_hba_file_rules, name n, unnest(user_name) u, unnest(database) d
+                WHERE auth_method <> 'reject'
+                    AND CASE WHEN u LIKE '/%' THEN who ~ substr(u, 2) ELSE u IN ('all', who, '+' || role) END
+                    AND CASE WHEN d = 'sameuser' THEN who = coalesce(\(database), \(user.asLiteral))
+                        WHEN \(database) IS NULL OR d = 'all' THEN true
+                        WHEN d IN ('samerole', 'samegroup') THEN (who, \(database)) IN (SELECT * FROM name)
+                        WHEN d LIKE '/%' THEN \(database) ~ substr(d, 2) ELSE d = \(database) END
+            )
+            SELECT DISTINCT line_number FROM rule a
+            WHERE who = \(user.asLiteral) AND auth_method IN ('scram-sha-256', 'md5', 'password') AND NOT EXISTS (
+                SELECT FROM rule b WHERE b.who = \(other.asLiteral) AND (b.type = 'local') = (a.type = 'local')
+                    AND CASE WHEN family(a.network) = family(b.network)
+                        THEN b.mask <= a.mask AND a.network & b.mask = b.network & b.mask
+                        ELSE b.address = 'all' OR b.address IS NOT DISTINCT FROM a.address END)
+            ORDER BY 1
             """
         ).map { $0[0] }
     }

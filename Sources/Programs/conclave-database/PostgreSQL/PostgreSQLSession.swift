@@ -2,7 +2,7 @@
 /// back.
 struct PostgreSQLSession: DatabaseSession {
     let connection: PostgreSQLConnection
-    private let login: Login
+    let login: Login
 
     init(_ login: Login, caFile: String?) throws(Failure) {
         try Self.checkLength(of: login.user)
@@ -16,7 +16,8 @@ struct PostgreSQLSession: DatabaseSession {
 
     func setOwnPassword(_ password: String) throws(Failure) {
         try commitOwnPassword(password, asMD5: login.wantsMD5)
-        let hasPooler = try isBehindPooler()
+        let hasSuffix = try !login.hasUser(ownRole())
+        let hasPooler = try isBehindPooler() || hasSuffix
         guard hasPooler || login.wantsMD5 else { return }
         // A pooler with its own password list would reject the new password, and so would a server that requires SCRAM
         // if the hash is MD5. Test a login while this session can still revert the change.
@@ -43,7 +44,9 @@ struct PostgreSQLSession: DatabaseSession {
         try begin()
         let warnings: Warnings
         do throws(Failure) {
-            warnings = try passwordWarnings(for: login)
+            var ownLogin = login
+            ownLogin.user = try ownRole()
+            warnings = try passwordWarnings(for: ownLogin)
         } catch {
             guard error.stage == .permissions else { throw error }
             try connection.run("ROLLBACK")
@@ -57,20 +60,23 @@ struct PostgreSQLSession: DatabaseSession {
 
     func dryRunSetOwnPassword() throws(Failure) -> Warnings {
         try begin()
-        try setPassword(Self.dryRunPassword, for: login.user, asMD5: login.wantsMD5)
+        try setPassword(Self.dryRunPassword, for: ownRole(), asMD5: login.wantsMD5)
         try connection.run("ROLLBACK")
         return try retireOldPassword() + poolerWarnings()
     }
 
     func ensureAlternateUser(_ alternateLogin: Login, clonedFrom sourceSession: Self) throws(Failure) -> Warnings {
         try Self.checkLength(of: alternateLogin.user)
+        try sourceSession.checkHasNoPoolerSuffix()
         try begin()
+        let isNew = try connection.role(alternateLogin.user) == nil
         let pairWarnings = try PostgreSQLPair(connection, current: sourceSession.login.user, other: alternateLogin.user)
             .ensureUsersMatch(
                 isDryRun: false)
         try setPassword(alternateLogin.password, for: alternateLogin.user, asMD5: alternateLogin.wantsMD5)
         let loginWarnings =
-            try passwordWarnings(for: alternateLogin) + hbaWarnings(sourceSession.login.user, alternateLogin.user)
+            try passwordWarnings(for: alternateLogin)
+            + checkHBARules(of: sourceSession.login, other: alternateLogin.user, isNew: isNew)
         try connection.run("COMMIT")
         return pairWarnings + loginWarnings
     }
@@ -78,7 +84,9 @@ struct PostgreSQLSession: DatabaseSession {
     func dryRunEnsureAlternateUser(_ alternateUser: String, clonedFrom sourceSession: Self) throws(Failure) -> Warnings
     {
         try Self.checkLength(of: alternateUser)
+        try sourceSession.checkHasNoPoolerSuffix()
         try begin()
+        let isNew = try connection.role(alternateUser) == nil
         let pairWarnings = try PostgreSQLPair(connection, current: sourceSession.login.user, other: alternateUser)
             .ensureUsersMatch(isDryRun: true)
         // Also test the current user, whose password the following rotation must set.
@@ -86,7 +94,8 @@ struct PostgreSQLSession: DatabaseSession {
             try setPassword(Self.dryRunPassword, for: user, asMD5: sourceSession.login.wantsMD5)
         }
         let loginWarnings =
-            try passwordWarnings(for: sourceSession.login) + hbaWarnings(sourceSession.login.user, alternateUser)
+            try passwordWarnings(for: sourceSession.login)
+            + checkHBARules(of: sourceSession.login, other: alternateUser, isNew: isNew)
         try connection.run("ROLLBACK")
         return try pairWarnings + loginWarnings + poolerWarnings()
     }
@@ -137,7 +146,7 @@ struct PostgreSQLSession: DatabaseSession {
 
     private func commitOwnPassword(_ password: String, asMD5: Bool) throws(Failure) {
         try begin()
-        try setPassword(password, for: login.user, asMD5: asMD5)
+        try setPassword(password, for: ownRole(), asMD5: asMD5)
         try connection.run("COMMIT")
     }
 
@@ -164,13 +173,6 @@ struct PostgreSQLSession: DatabaseSession {
             warnings.append("the server prefers MD5, but gets SCRAM; \(advice)")
         }
         return warnings
-    }
-
-    /// Asymmetric pg_hba.conf rules only produce a warning, since a later line may admit the other user too.
-    private func hbaWarnings(_ current: String, _ other: String) throws(Failure) -> Warnings {
-        let lines = try connection.asymmetricHBALines(current, other)
-        return lines.isEmpty
-            ? [] : ["pg_hba.conf names only one of '\(current)' and '\(other)' in line \(lines.summary)"]
     }
 
     // MARK: Poolers
