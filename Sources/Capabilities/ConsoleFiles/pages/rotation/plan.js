@@ -11,6 +11,7 @@ import { secretField } from "./secret-field.js";
  * @property {string} Server
  * @property {string} User
  * @property {string} [Database]
+ * @property {string[]} [SameDatabase] The other addresses of the database that are confirmed.
  * @property {string} Tls
  * @property {string} [Administrator]
  * @property {string} [OtherUser]
@@ -37,6 +38,7 @@ const TLS_MODES = { verify: "Verified", "verify-ca": "Verified, except the host'
 /** @type {Record<string, string>} */
 const REFUSAL_TITLES = {
   form: "This value cannot rotate where it is.",
+  value: "Edit the value first.",
   unfinished: "Finish or abandon the present rotation first, on the secret's Rotation tab.",
   administrator: "This administrator cannot be used.",
 };
@@ -66,9 +68,10 @@ function formerLoginNotice({ User, Server, Tls, Administrator }) {
 }
 
 /** @param {Login} login */
-function loginFacts({ Engine, Server, Database, User, OtherUser, Administrator, Tls, Changes }) {
+function loginFacts({ Engine, Server, SameDatabase = [], Database, User, OtherUser, Administrator, Tls, Changes }) {
   return facts({
     Server: [Server, h("small", ENGINES[Engine] ?? Engine)],
+    "Also reached at": SameDatabase.join(", ") || undefined,
     Database,
     User: [User, OtherUser && h("small", `takes turns with ${OtherUser}`)],
     Administrator,
@@ -114,6 +117,8 @@ export function planQuestions() {
     (options) => /** @type {HTMLSelectElement} */ (select(options)),
   );
   const [host, user, allowsCopies] = /** @type {HTMLInputElement[]} */ ([input({}), input({}), checkbox({})]);
+  /** @type {Map<string, HTMLInputElement>} */
+  const addresses = new Map();
   const administratorHint = h("span");
   const administrator = secretField("Administrator's secret", administratorHint, {});
   /**
@@ -124,6 +129,7 @@ export function planQuestions() {
     member: field("Login", member, "The member of the JSON value that holds it."),
     engine: field("Engine", engine, "To rotate the value as a database login."),
     host: field("Host", host, "HOST[:PORT][/DATABASE] of the primary server."),
+    address: h(".stack"),
     user: field("User", user, undefined),
     tls: field("TLS", tls, "For the rotation's own connection. Without TLS, the network can read the passwords."),
     copies: checkField("Rotate although the copies stop working", allowsCopies),
@@ -131,12 +137,26 @@ export function planQuestions() {
   };
   for (const each of Object.values(fields)) each.hidden = true;
 
+  /** @param {string} address */
+  function askAboutAddress(address) {
+    if (addresses.has(address)) return;
+    const box = /** @type {HTMLInputElement} */ (checkbox({}));
+    addresses.set(address, box);
+    fields.address.append(checkField(`${address} is the same database, such as a pooler or a replica`, box));
+  }
+
+  function confirmedAddresses() {
+    const confirmed = [...addresses].filter(([, box]) => box.checked).map(([address]) => address);
+    return confirmed.length > 0 ? confirmed : undefined;
+  }
+
   /** @param {Plan} plan */
   function showFor({ Status, Refusal, Login }) {
     // Only an answer makes the cluster plan a secret that another kind of function rotates.
     if (Status === "unchanged" && !Login) fields.engine.hidden = false;
     if (Refusal && Object.hasOwn(fields, Refusal.Code)) fields[Refusal.Code].hidden = false;
-    if (Refusal?.Members) {
+    if (Refusal?.Code === "address") Refusal.Members?.forEach(askAboutAddress);
+    if (Refusal?.Code === "member" && Refusal.Members) {
       const options = Refusal.Members.map((name) =>
         h("option", { value: name, selected: name === member.value }, name),
       );
@@ -162,6 +182,7 @@ export function planQuestions() {
     Member: member.value || undefined,
     Engine: engine.value || undefined,
     Host: host.value.trim() || undefined,
+    SameDatabase: confirmedAddresses(),
     User: user.value.trim() || undefined,
     Tls: tls.value || undefined,
     AllowCopies: allowsCopies.checked || undefined,
