@@ -17,7 +17,6 @@ from support.marks import LONG
 from support.node import executable, new_value
 from support.relay import relay
 from support.secret_cli import current_value, make_folder
-from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("everyday", "rotation")
 
