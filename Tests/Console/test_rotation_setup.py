@@ -13,7 +13,7 @@ from looks import check_accessibility
 from playwright.sync_api import expect
 
 from support.databases import PostgreSQL, running_database
-from support.functions import Invocation, call, command, make_role, register, rotation
+from support.functions import Invocation, call, command, make_role, receive, register, rotation
 from support.identities import document
 from support.marks import LONG
 from support.node import REGION, new_name, new_value
@@ -155,7 +155,7 @@ def test_url_rotates_in_place_and_gets_an_administrator_later(console, node, sm,
     console.press("Change set-up")
     console.enter("Administrator's secret", f"{name}/dba/keeper")
     console.press("Update the plan")
-    console.assert_text("No login fails", f"{first['username']}_clone")
+    console.assert_text("The old password works until the next rotation.", f"{first['username']}_clone")
     check_accessibility(console, "setup-alternating")
     console.press("Save and rotate")
     third = login_in(wait_for_rotation(console, sm, secret, url), first)
@@ -206,6 +206,7 @@ def test_login_with_another_function_can_switch_to_the_built_in_one(window, node
 def test_only_the_plan_on_display_is_applied(window, node, sm, name, database, tmp_path):
     logins, before, console = [new_login(database) for _ in range(3)], registered(node), window()
     sm.create_secret(Name=name, SecretString=url_of(logins[0]))
+    receive(node, "none")
     dialog = open_dialog(console, name)
     sm.put_secret_value(SecretId=name, SecretString=url_of(logins[1]))
     console.press("Save and rotate")
@@ -231,6 +232,11 @@ def test_interrupted_setup_is_completed_and_a_cancelled_one_is_removed(window, f
     dialog = open_dialog(console, "db")
     console.assert_text(NO_RUNNER, f"conclave function runner --endpoint-url '{node.endpoint}' --region {node.region}")
     check_accessibility(console, "setup-no-runner")
+    console.press("Save and rotate")
+    console.assert_text("Nothing was changed, since no runner")
+    assert registered(node) == set()
+    # A runner that has been seen once, and is gone.
+    receive(node, "none")
     console.press("Save and rotate")
     expect(dialog).to_contain_text("Checking.")
     left = registered(node)
@@ -260,6 +266,40 @@ def test_member_and_copies_are_asked_about_only_when_needed(console, sm, name, d
     rotated = json.loads(wait_for_rotation(console, sm, f"{name}/env", json.dumps(members)))
     assert database.accepts(login_in(rotated["DATABASE_URL"], first))
     assert {**rotated, "DATABASE_URL": url_of(first)} == members
+
+
+def test_rotate_now_asks_about_another_login_and_about_copies(window, node, sm, name, database, runner):
+    first, other, console = new_login(database), new_login(database), window()
+    sm.create_secret(Name=name, SecretString=url_of(first))
+    assert command(node, "secret", "rotate", name, "--yes").returncode == 0
+    sm.put_secret_value(SecretId=name, SecretString=url_of(other))
+    console.load("secrets", name, "rotation").sign_in().press("Rotate now")
+    console.assert_text("This is another login", f"Until now: {first['username']} at", other["username"])
+    check_accessibility(console, "setup-other-login")
+    console.press("Save and rotate")
+    leaked = wait_for_rotation(console, sm, name, url_of(other))
+    assert rotation(node, name)["BoundLogin"]["User"] == other["username"]
+
+    sm.create_secret(Name=(copy := f"{new_name()}/URL"), SecretString=leaked)
+    console.press("Rotate now")
+    console.assert_text(copy, "only after a leak")
+    console.press("Rotate and end the copies")
+    assert database.accepts(login_in(wait_for_rotation(console, sm, name, leaked), other))
+    assert not database.accepts(login_in(leaked, other))
+
+
+def test_existing_database_function_gets_a_plan_and_a_binding(window, node, sm, name, database, runner):
+    first, console = new_login(database), window()
+    sm.create_secret(Name=name, SecretString=(old := json.dumps(first)))
+    function = register(node, "conclave.postgresql-single-user")
+    open_dialog(console, name)
+    console.expand("Rotate in another way")
+    console.choose("New values", "An existing function")
+    console.choose("Function", f"{function.split(':')[-1]} · PostgreSQL, one user")
+    console.press("Update the plan", "Save and rotate")
+    assert database.accepts(first.with_changes(**json.loads(wait_for_rotation(console, sm, name, old))))
+    found = rotation(node, name)
+    assert (found["RotationLambdaARN"], found["BoundLogin"]["User"]) == (function, first["username"])
 
 
 def test_bare_password_asks_for_what_its_siblings_lack(window, sm, name, database, runner):
