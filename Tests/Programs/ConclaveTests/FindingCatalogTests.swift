@@ -22,7 +22,8 @@ struct FindingCatalogTests {
     private static let productionOnly = """
         authority-rotation-stuck backup-unscheduled clock-jumped deletions-overdue failover-calls-refused
         personal-login-unscheduled rotation-failing rotation-lockout rotation-login-refused rotation-login-unchecked
-        rotation-no-runner rotation-overdue sessions-may-remain value-not-rotated value-partly-rotated
+        rotation-no-runner rotation-overdue rotation-secret-missing sessions-may-remain
+        value-not-rotated value-partly-rotated
         """
     private static let standbyOnly = """
         check-failed clocks-disputed cluster-is-copy cluster-reverted cluster-superseded disk-low no-leader

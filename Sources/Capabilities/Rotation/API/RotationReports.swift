@@ -82,6 +82,8 @@ enum ListRotations: Operation {
             try store.secrets.record(
                 at: SecretAddress(key: SecretKey(account: account, name: arn.name), suffix: arn.suffix)
             )
+            // A lockout outlasts a deletion, but is no problem meanwhile.
+            .flatMap { $0.deletion == nil ? $0 : nil }
             .map { try RotationStatus(of: $0, hasDetails: false, gate: gate, at: now, in: store) }
         }
         return ClosureOutput { json in

@@ -49,6 +49,8 @@ struct RotationView: Encodable {
     let function: String?
     let schedule: String?
     let lastRotated: String?
+    /// When a check or a rotation last logged in; nil unless the secret is a shared login.
+    let lastLogin: String?
     let nextTry: String?
     let versionId: String?
     let step: String?
@@ -94,6 +96,7 @@ struct RotationView: Encodable {
         let days = json["RotationRules"]?["AutomaticallyAfterDays"]?.integer(in: 1...Int.max)
         schedule = json["RotationRules"]?["ScheduleExpression"]?.text ?? days.map { "rate(\($0) days)" }
         lastRotated = json.time("LastRotatedDate")
+        lastLogin = json.time("LastLoginDate")
         nextTry = json.time("NextTryDate")
         versionId = json["VersionId"]?.text
         step = json["Step"]?.text
@@ -179,7 +182,7 @@ struct RotationView: Encodable {
             ("state", stateDescription), ("locked out", lockoutDescription), ("held", holdReason), ("login", login),
             ("login check", loginCheck), ("function", function),
             ("schedule", schedule), ("followers", followers?.joined(separator: ", ")),
-            ("last rotated", lastRotated),
+            ("last rotated", lastRotated), ("login worked", lastLogin),
             ("warning", remainingSessions.map { "open sessions may remain: \($0)" }),
             ("notes", notes?.joined(separator: ". ")),
             ("next try", nextTry),

@@ -32,12 +32,18 @@ struct DailyLoginChecks: Sendable {
             let arns = try names.arns(of: entries.compactMap(\.secretNumber), in: group.account)
             let limit = due.count + Self.startsPerSecondMax
             for entry in dueEntries where due.count < limit {
-                guard let arn = entry.secretNumber.flatMap({ arns[$0] }), try names.isLivePrimary(arn) else { continue }
-                let isHeld = try store.environment.read { txn in
-                    try hold?.mayRotate(arn.secretKey, in: store, txn) == false
-                        || gate?.isSwitchingOver(arn.secretKey, in: txn) == true
+                guard let number = entry.secretNumber, let arn = arns[number], try names.isLivePrimary(arn) else {
+                    continue
                 }
-                if !isHeld { due.append((entry.time, arn)) }
+                let mayStart = try store.environment.read { txn in
+                    // The index does not notice a changed function, and `apply` has no evidence to remove.
+                    guard let rotation = try store.rotations.rotation(of: number, in: txn),
+                        try rotation.evidence != nil || store.rotations.isCheckedDaily(rotation, in: txn)
+                    else { return false }
+                    return try hold?.mayRotate(arn.secretKey, in: store, txn) != false
+                        && gate?.isSwitchingOver(arn.secretKey, in: txn) != true
+                }
+                if mayStart { due.append((entry.time, arn)) }
             }
         }
         return due.sorted { $0.time < $1.time }.prefix(Self.startsPerSecondMax).map {

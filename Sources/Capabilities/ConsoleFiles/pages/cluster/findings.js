@@ -25,6 +25,7 @@ const FIXES = {
   "rotation-overdue": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-login-refused": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-login-unchecked": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
+  "rotation-secret-missing": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
   "personal-login-unscheduled": ["Set a schedule", "conclave:DescribeRotation", "rotation"],
   "secret-expired": ["Renew the secret", "secretsmanager:TagResource"],
   "expiry-tag-invalid": ["Correct the tag", "secretsmanager:TagResource", "tags"],

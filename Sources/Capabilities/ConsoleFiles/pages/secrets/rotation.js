@@ -83,8 +83,9 @@ function settingsCard(secret, rotation) {
     // A promoted replica still refers to a function in another region, which cannot be reused here.
     const mayReuse = parseARN(functionARN).region === session.region && rotation.State !== "paused";
     const again = mayReuse && button("Turn on again", () => turnOnAgain(secret, rotation), { needs });
+    const check = mayReuse && rotation.LockedOut && checkButton(secret, rotation);
     const about = quiet("Rotation is off. With it, the secret gets a new value on a schedule.");
-    return card("Rotation", secret.isEditable && [toSetup("Set up rotation", rotation.State === "paused" ? "" : "primary"), again], about, limit("set up rotation"));
+    return card("Rotation", secret.isEditable && [toSetup("Set up rotation", rotation.State === "paused" ? "" : "primary"), again, check], about, limit("set up rotation"));
   }
   // The API rejects these actions while a rotation is in progress.
   const actions = !rotation.VersionId && [
@@ -99,6 +100,7 @@ function settingsCard(secret, rotation) {
     State: stateBadge(rotation),
     Schedule: [inWords(rules), rules?.Duration && h("small", `within ${count(parseInt(rules.Duration), "hour")}`)],
     "Last rotated": moment(rotation.LastRotatedDate) ?? "Never",
+    "Login last worked": moment(rotation.LastLoginDate),
     "Next rotation": !rotation.VersionId && secret.isEditable && moment(rotation.NextTryDate),
     "Next rotation by": !rotation.Events && moment(rotation.NextRotationDate),
     Followers: rotation.Followers?.map((name) => h("div", rotationLink(name))),
