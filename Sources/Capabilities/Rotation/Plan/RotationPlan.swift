@@ -53,6 +53,8 @@ struct RotationPlan: OutputStructure {
     var refusal: LoginRefusal?
     var login: Login?
     var copies: [String] = []
+    var copySearch = CopySearchResult()
+    var followers = PlannedFollowers()
     /// Sentences that name no flag and no field.
     var notes: [String] = []
     var hasRunner = false
@@ -107,8 +109,10 @@ struct RotationPlan: OutputStructure {
         json.member("LoginsCanFail", !planned.alternates && login.engine != .valkey)
         json.member("TakesAdministrator", planned.takesAdministrator)
         let members = shape.writtenSources.changedNames(includingUser: planned.alternates)
+        let followerNames = followers.live.map(\.name).sorted()
         let changes = shape.form == .url || shape.form == .password ? [name] : members.map { "\(name)#\($0)" }
-        json.array("Changes", changes) { $0.string($1.printable) }
+        json.array("Changes", changes + followerNames) { $0.string($1.printable) }
+        json.array("Followers", followerNames) { $0.string($1) }
         json.array("Siblings", shape.siblings) { $0.string($1) }
     }
 }

@@ -42,6 +42,7 @@ struct RotationPlanner {
     }
 
     private mutating func decide() async throws -> RotationPlan.Status {
+        try await refuseFollower()
         if let present, !present.isUsable || present.shape == nil, !input.hasOptions || situation.keepsFunction {
             return .unchanged
         }
@@ -68,6 +69,7 @@ struct RotationPlanner {
         result.login = planned
         let settings = (present?.settings ?? [:]).merging(input.passwordSettings) { $1 }.filter { !$0.value.isEmpty }
         try await findCopies(of: login, &shape)
+        try await findFollowers(of: planned, &shape)
         let keepsFunction =
             try situation.keepsFunction
             || present?.isUsable == true && present?.kind == kind && present?.shape == shape
@@ -81,6 +83,7 @@ struct RotationPlanner {
             throw LoginRefusal(.copies, "The password has copies, which a rotation would leave stale.")
         }
         if keepsFunction { return .ready }
+        try await authorizeFollowers(&shape)
         let function = newFunction(
             kind, shape.variables.merging(settings) { $1 }, reading: shape.siblings + [administrator].compactMap { $0 })
         try checkCanSwitch(to: function, shape)

@@ -15,6 +15,10 @@ package struct LoginRefusal: Error, Equatable, Sendable {
         case copies
         /// The end of the rotation that is under way.
         case unfinished
+        /// Rotating the secret in ``members``, which this one follows.
+        case owner
+        /// The caller's rights to a follower.
+        case rights
     }
 
     package let code: Code

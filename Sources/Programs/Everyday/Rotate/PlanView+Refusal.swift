@@ -4,6 +4,12 @@ internal import JSON
 internal import RotationClient
 
 extension PlanView {
+    /// The secret to rotate instead, if this one is its follower.
+    var owner: String? {
+        json["Refusal"]?["Code"]?.text == LoginRefusal.Code.owner.rawValue
+            ? texts("Members", in: json["Refusal"]).first : nil
+    }
+
     /// The cause of a refusal, and what to do.
     var refusal: String {
         let refusal = json["Refusal"]
@@ -40,7 +46,7 @@ extension PlanView {
                     + (canMergeCopies ? ", or \(singleSecretAdvice)" : ".")
             case .unfinished:
                 "Finish it with 'conclave secret rotate \(name)\(ConnectionFlags().suffix)', or end it with 'conclave rotation abandon \(name)\(ConnectionFlags().suffix)'."
-            case nil: nil
+            case .owner, .rights, nil: nil
             }
         return [refusal?["Message"]?.text?.asOneLine, remedy].compactMap { $0 }.joined(separator: "\n")
     }

@@ -11,6 +11,11 @@ internal import SecretReader
 
 /// Gives a secret its rotation function: plans, asks, registers the function, checks the login, and binds it.
 struct RotationSetup {
+    /// The secret is a follower, and rotates only with its owner.
+    struct FollowsOwner: Error {
+        let owner: String
+    }
+
     struct Function {
         let arn: String
         /// Nil unless this command has registered the function.
@@ -81,7 +86,9 @@ struct RotationSetup {
             guard presentFunction == nil || hasOptions else { return nil }
             throw CommandFailure(try await noLoginAdvice())
         case "ready": return try await confirmAndRegister(plan, existing: named?.arn)
-        default: throw CommandFailure("\(metadata.name) is not rotated. \(plan.refusal)")
+        default:
+            if let owner = plan.owner { throw FollowsOwner(owner: owner) }
+            throw CommandFailure("\(metadata.name) is not rotated. \(plan.refusal)")
         }
     }
 

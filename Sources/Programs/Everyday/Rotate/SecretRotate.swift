@@ -85,7 +85,16 @@ struct SecretRotate: AsyncParsableCommand {
         var setup = RotationSetup(
             metadata, member: member, login, confirmation, isForced: force, format: options.format, client: client,
             answeringRegion: described.answeringRegion)
-        let function = try await setup.chooseFunction(named: function)
+        let function: RotationSetup.Function?
+        do { function = try await setup.chooseFunction(named: self.function) } catch let follows
+            as RotationSetup.FollowsOwner
+        {
+            FileHandles.printToStandardError(
+                "\(metadata.name) rotates with \(follows.owner), so this command is about that secret.")
+            var command = self
+            command.secret = follows.owner
+            return try await command.run()
+        }
         guard !confirmation.isDryRun else { return FileHandles.printToStandardError("Nothing was changed.") }
         let timeoutSeconds = timeout ?? RotationWaiter.defaultTimeoutSeconds
         if let function { try await setup.checkAndBind(function, timeoutSeconds) }

@@ -41,6 +41,8 @@ const REFUSAL_TITLES = {
   value: "Edit the value first.",
   unfinished: "Finish or abandon the present rotation first, on the secret's Rotation tab.",
   administrator: "This administrator cannot be used.",
+  owner: "This secret is a follower.",
+  rights: "You may not change this set-up.",
 };
 const MAPPING_ADVICE =
   "Store the login as a JSON secret, rotate that, and build this variable from it with the env map of conclave run: " +
