@@ -24,7 +24,7 @@ package struct ExposureCapability: SimpleCapability {
     }
     package static var services: [Service] { [.adminQueries(DescribePerson.self, ListExposedValues.self)] }
     package static var auditActions: [any DocumentedAuditAction] { ExposureAuditAction.allCases }
-    package static var findingCodes: [any FindingCode] { ExposureFindingCode.allCases }
+    package static var findingCodes: [any FindingCode] { ExposureFindingCode.allCases + CopyFindingCode.allCases }
     package static var limits: [LimitSection] { ExposureLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [FindValueCommand.self] }
@@ -39,16 +39,21 @@ package struct ExposureCapability: SimpleCapability {
 
     private let node: NodeContext
     private let personalLogins: PersonalLoginList
+    private let loginUses: LoginUseIndex
 
     package init(on node: NodeContext) {
         self.node = node
         personalLogins = PersonalLoginList(store: node.store)
+        loginUses = LoginUseIndex(store: node.store)
     }
 
     package func makeComponents() -> [any Component] {
-        let codes = ExposureFindingCode.allCases
+        let codes: [any FindingCode] = ExposureFindingCode.allCases + [CopyFindingCode.rotationHasCopies]
         return [
-            ResourceFindings<Self>(codes: codes) { [store = node.store] in try UnrotatedValue.findings($0, in: store) },
+            ResourceFindings<Self>(codes: codes) { [store = node.store, loginUses] in
+                try UnrotatedValue.findings($0, in: store) + loginUses.findings(in: $0)
+            },
+            loginUses,
             PersonalLoginGuard(list: personalLogins),
         ]
     }
@@ -62,7 +67,9 @@ package struct ExposureCapability: SimpleCapability {
     package func addMetrics(to page: inout MetricsPage) {}
 
     package func findings() async throws -> [Finding] {
-        try await runBlocking { [store = node.store] in try UnrotatedValue.findings(.summary, in: store) }
+        try await runBlocking { [store = node.store, loginUses] in
+            try UnrotatedValue.findings(.summary, in: store) + loginUses.findings(in: .summary)
+        }
     }
 
     package func close() async {}

@@ -39,6 +39,13 @@ extension ParameterQueries {
         return parameter
     }
 
+    package func decryptedCurrentVersion(of id: ParameterID, in txn: borrowing ReadTransaction) throws
+        -> DecryptedParameter.Version?
+    {
+        guard let record = try parameter(id, in: txn) else { return nil }
+        return try decrypt(record.currentVersion, of: id, record.labels, in: txn)
+    }
+
     package func decryptedParameter(_ archived: ArchivedParameter, in txn: borrowing ReadTransaction) throws
         -> DecryptedParameter
     {

@@ -11,12 +11,31 @@ enum DescribeRotation: SecretOperation {
     static let worksOnOutdatedData = true
     static let isReadOnly = true
 
-    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
-        RotationStatus
-    > {
+    struct Input: SecretInput {
+        let secretID: String
+        let countsCopies: Bool
+
+        init(reading members: inout Members) {
+            secretID = members.required("SecretId", Shapes.secretID)
+            countsCopies = members.flag("CountCopies")
+        }
+    }
+
+    static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationStatus> {
         try call.require(secret).flatMap { record throws(APIError) in
             let gate = call.services.state.rotationGate
-            return try call.read { try RotationStatus(of: record, hasDetails: true, gate: gate, at: call.now, in: $0) }
+            guard input.countsCopies, let loginUses = call.services.state.loginUses else {
+                return try call.read {
+                    try RotationStatus(of: record, hasDetails: true, gate: gate, at: call.now, in: $0)
+                }
+            }
+            return try call.readOffloaded { [now = call.now] store in
+                var status = try RotationStatus(of: record, hasDetails: true, gate: gate, at: now, in: store)
+                let isLogin = try store.rotations.rotatingLogin(of: record).shape != nil
+                let use = isLogin ? try loginUses.use(of: record.key, planned: nil) : LoginUse()
+                status.copyCount = use.hasPassedCheck ? use.dependantsOfManualRotation.count : 0
+                return status
+            }
         }
     }
 }
@@ -102,6 +121,8 @@ struct RotationStatus: OutputStructure {
     private var isSwitchingOver = false
     private let login: LoginReport
     private var isPersonalLogin = false
+    /// How many copies a rotation by hand would end; nil unless the caller has asked.
+    var copyCount: Int?
     private var followers: FollowerReport?
 
     init(of record: SecretRecord, hasDetails: Bool, gate: (any RotationGate)?, at now: Timestamp, in store: StateStore)
@@ -134,6 +155,7 @@ struct RotationStatus: OutputStructure {
         if isSwitchingOver { json.member("SwitchingOver", true) }
         login.write(to: &json)
         if isPersonalLogin { json.member("PersonalLogin", true) }
+        if let copyCount { json.member("CopyCount", Int64(copyCount)) }
         if rotation.isDormant { json.member("Dormant", true) }
         RotationSummary(rotation).write(to: &json)
         if let due = rotation.nextTryAt(secret: report.record.number) { json.member("NextTryDate", due) }

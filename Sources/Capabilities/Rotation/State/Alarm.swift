@@ -80,9 +80,14 @@ extension RotationQueries {
 
     /// Returns the commands that the leader should propose for due alarms, most overdue first. Rotation alarms are
     /// skipped while the cluster may not rotate, and if `gate` holds their secret back.
-    func dueCommands(by now: Timestamp, limit: Int, gate: (any RotationGate)? = nil) throws -> [(
-        account: AccountID, command: Command
-    )] {
+    ///
+    /// - Parameter inUse: The secrets for which no rotation begins. Their retries and checks go on, since a retry may
+    ///   repair a lockout or answer a leak.
+    func dueCommands(by now: Timestamp, limit: Int, gate: (any RotationGate)? = nil, inUse: Set<SecretKey> = []) throws
+        -> [(
+            account: AccountID, command: Command
+        )]
+    {
         let hold = try gate?.currentHold()
         return try store.environment.read { txn in
             var commands: [(account: AccountID, command: Command)] = []
@@ -95,12 +100,13 @@ extension RotationQueries {
                 }
                 guard commands.count < limit, time <= now else { return .stop }
                 if !permissions.rotate.isAllowed, kind == .rotation { return .continue }
-                if let gate, kind == .rotation {
+                if kind == .rotation {
                     let secret = try ByteReader.decode(encodedTarget) { reader throws(DecodingFailure) in
                         SecretKey(account: try reader.account(), name: try reader.reference().name)
                     }
                     guard try hold?.mayRotate(secret, in: store, txn) != false,
-                        try !gate.isSwitchingOver(secret, in: txn)
+                        try gate?.isSwitchingOver(secret, in: txn) != true,
+                        try !inUse.contains(secret) || !beginsRotation(of: secret, at: time, in: txn)
                     else { return .continue }
                 }
                 commands.append(
@@ -111,6 +117,17 @@ extension RotationQueries {
             }
             return commands
         }
+    }
+
+    /// Whether the alarm begins a rotation, as opposed to a retry or a login check.
+    private func beginsRotation(of secret: SecretKey, at dueTime: Timestamp, in txn: borrowing ReadTransaction) throws
+        -> Bool
+    {
+        guard let record = try store.secrets.record(secret, in: txn),
+            let rotation = try rotation(of: record.number, in: txn)
+        else { return false }
+        return rotation.run == nil && rotation.login?.holdsRotation != true
+            && rotation.login?.postponedCheckAt != dueTime
     }
 
     /// Returns the commands that correct the alarms that a wrong clock has set too late. Reads every planned rotation.

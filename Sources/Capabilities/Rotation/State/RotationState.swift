@@ -19,7 +19,8 @@ extension StateTables {
 
 extension TableDescription {
     /// Secret number -> sealed ``SecretRotation``.
-    static let rotations = TableDescription("rotations", snapshotOrder: 17, sweep: .sealed(.rotations), verify: nil)
+    package static let rotations = TableDescription(
+        "rotations", snapshotOrder: 17, sweep: .sealed(.rotations), verify: nil)
     /// Account and name -> sealed ``StoredFunction``.
     package static let functions = TableDescription(
         "functions", snapshotOrder: 18, sweep: .sealed(.functions), verify: nil)
@@ -36,5 +37,5 @@ extension SweptTable {
     static let functions = SweptTable(rawValue: 9)
     static let code = SweptTable(rawValue: 10)
     static let invocations = SweptTable(rawValue: 11)
-    static let rotations = SweptTable(rawValue: 15)
+    package static let rotations = SweptTable(rawValue: 15)
 }

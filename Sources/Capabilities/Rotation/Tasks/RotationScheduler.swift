@@ -1,4 +1,5 @@
 internal import Logging
+internal import Processes
 package import State
 
 /// Starts rotations, retries and daily checks when they are due, and expires invocations that have timed out. It only
@@ -10,8 +11,12 @@ package struct RotationScheduler: LeaderTask {
     private let logger: Logger
     private let gate: (any RotationGate)?
     private let dailyChecks: DailyLoginChecks
+    private let loginUses: (any LoginUseSource)?
 
-    init(logger: Logger, gate: (any RotationGate)?, dailyChecks: DailyLoginChecks) {
+    init(
+        logger: Logger, gate: (any RotationGate)?, dailyChecks: DailyLoginChecks, loginUses: (any LoginUseSource)? = nil
+    ) {
+        self.loginUses = loginUses
         self.dailyChecks = dailyChecks
         self.logger = logger
         self.gate = gate
@@ -38,7 +43,12 @@ package struct RotationScheduler: LeaderTask {
 
     private func proposeDueCommands(with state: StateHandle) async throws -> Int {
         let now = state.now
-        var dueCommands = try state.store.rotations.dueCommands(by: now, limit: Self.proposalsMax, gate: gate)
+        let rotations = state.store.rotations
+        var dueCommands = try rotations.dueCommands(by: now, limit: Self.proposalsMax, gate: gate)
+        if let loginUses, dueCommands.contains(where: { $0.command.value is SecretRotationCommand }) {
+            let inUse = try await runBlocking { try loginUses.secretsWithDependants() }
+            dueCommands = try rotations.dueCommands(by: now, limit: Self.proposalsMax, gate: gate, inUse: inUse)
+        }
         // The round after a full batch starts at once.
         if dueCommands.count < Self.proposalsMax { dueCommands += try dailyChecks.dueCommands(by: now, gate: gate) }
         try await state.propose(all: dueCommands, at: now).throwIfAllRefused()

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Tracks the keys of one table that were written since each of its ``TableIndex``es was last updated. Tracks nothing
+/// Tracks the keys of one table that were written since each of its indexes, such as a ``TableIndex``, was last updated. Tracks nothing
 /// until the table has an index.
 ///
 /// Held in memory, not part of the replicated state. An extra key is harmless; that happens when a transaction is
@@ -39,7 +39,7 @@ package final class ChangedRows: Sendable {
     }
 
     /// Records that any row may have changed at this log index.
-    func invalidateAll(at index: UInt64) {
+    package func invalidateAll(at index: UInt64) {
         states.withLock { $0 = [State(groupType: nil, keys: nil, untrackedUpToIndex: index)] }
     }
 
@@ -47,7 +47,9 @@ package final class ChangedRows: Sendable {
     /// returned by the next call too.
     ///
     /// - Returns: Nil if all rows must be reread.
-    func takeKeys(through index: UInt64, for groupType: ObjectIdentifier = ObjectIdentifier(Never.self)) -> [[UInt8]]? {
+    package func takeKeys(through index: UInt64, for groupType: ObjectIdentifier = ObjectIdentifier(Never.self))
+        -> [[UInt8]]?
+    {
         states.withLock { states -> [[UInt8]]? in
             let slot = states.firstIndex { $0.groupType == groupType } ?? states.count
             if slot == states.count {

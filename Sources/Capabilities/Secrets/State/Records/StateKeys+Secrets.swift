@@ -1,4 +1,4 @@
-internal import ByteCodec
+package import ByteCodec
 internal import Crypto
 package import State
 
@@ -17,7 +17,7 @@ extension StateKeys {
     }
 
     /// The account, then the name, so that a scan over an account is in name order.
-    static func secret(_ key: SecretKey) -> ShortBytes {
+    package static func secret(_ key: SecretKey) -> ShortBytes {
         ShortBytes {
             $0.write(key.account)
             $0.write(key: key.name)

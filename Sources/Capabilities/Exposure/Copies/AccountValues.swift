@@ -1,0 +1,166 @@
+internal import ByteCodec
+internal import LMDB
+internal import ParameterStore
+internal import Rotation
+internal import RotationClient
+internal import Secrets
+internal import State
+
+/// A ``ValueFilter`` for each current value of one account, and the last search for each login that rotates. A change
+/// costs one decryption, and repeats only the searches that it can affect.
+struct AccountValues: Sendable {
+    /// The last search for one rotating login.
+    struct Search: Sendable {
+        var use = LoginUse()
+        var owner: SecretARN?
+        var isEnabled = false
+        fileprivate var query = ValueFilter.Query([])
+        /// The names and folders from which the result was read.
+        fileprivate var sources: Set<Substring> = []
+    }
+
+    private struct Entry {
+        let name: String
+        /// Nil if the value cannot be decrypted.
+        var filter: ValueFilter?
+    }
+
+    private let store: StateStore
+    private var entries: [CurrentValue.Row: Entry] = [:]
+    private var rowsBySecretNumber: [UInt64: CurrentValue.Row] = [:]
+    /// The secrets with a function of any kind, which a change of that function may turn into logins.
+    private var rotatedRows: Set<CurrentValue.Row> = []
+    private var changedRows: Set<CurrentValue.Row> = []
+    private(set) var searches: [CurrentValue.Row: Search] = [:]
+    private var outdatedSearches: Set<CurrentValue.Row> = []
+
+    /// Lists the account's rows. ``catchUp(until:)`` reads them.
+    init(of account: AccountID, in store: StateStore) throws {
+        self.store = store
+        for (isParameter, table) in [(false, store.tables.secrets), (true, store.tables[.parameters])] {
+            try store.exposure.forEachRowKey(of: table, prefix: StateKeys.account(account).array) {
+                changedRows.insert(CurrentValue.Row(isParameter: isParameter, key: $0))
+            }
+        }
+    }
+
+    mutating func noteChange(of row: CurrentValue.Row) { changedRows.insert(row) }
+
+    /// - Parameter numbers: The numbers of the secrets; nil if any rotation or function may have changed.
+    mutating func noteChangedRotations(of numbers: [UInt64]?) {
+        changedRows.formUnion(numbers.map { Set($0.compactMap { rowsBySecretNumber[$0] }) } ?? rotatedRows)
+    }
+
+    /// Reads the changed rows. What is left at the deadline waits for the next call.
+    mutating func catchUp(until deadline: ContinuousClock.Instant? = nil) {
+        for row in exchange(&changedRows, with: []) {
+            if deadline.map({ .now < $0 }) == false { changedRows.insert(row) } else { read(row) }
+        }
+    }
+
+    /// Repeats the searches that a change has outdated. One that fails, or is left at the deadline, keeps its result.
+    mutating func repeatSearches(until deadline: ContinuousClock.Instant? = nil) {
+        for row in outdatedSearches where deadline.map({ .now < $0 }) != false {
+            guard let search = try? search(for: row, planned: nil) else { continue }
+            searches[row] = search
+            outdatedSearches.remove(row)
+        }
+    }
+
+    private mutating func read(_ row: CurrentValue.Row) {
+        let old = entries.removeValue(forKey: row)
+        var isLogin = false
+        rotatedRows.remove(row)
+        do {
+            if let value = try store.exposure.currentValue(at: row) {
+                entries[row] = Entry(name: value.name, filter: value.value == nil ? nil : value.filter)
+                if let record = value.record {
+                    rowsBySecretNumber[record.number] = row
+                    let rotating = try store.rotations.rotatingLogin(of: record)
+                    if rotating.hasFunction { rotatedRows.insert(row) }
+                    isLogin = rotating.shape != nil
+                }
+            }
+        } catch {
+            // A damaged row must not stop the search of the others.
+            entries[row] = Entry(name: old?.name ?? "")
+        }
+        if isLogin {
+            outdatedSearches.insert(row)
+        } else {
+            searches[row] = nil
+            outdatedSearches.remove(row)
+        }
+        guard let entry = entries[row] ?? old else { return }
+        let (name, folder) = (entry.name[...], entry.name.folder)
+        for (owner, search) in searches
+        where entry.filter?.mayContain(anyOf: search.query) == true
+            || !search.sources.isEmpty && (search.sources.contains(name) || search.sources.contains(folder))
+        {
+            outdatedSearches.insert(owner)
+        }
+    }
+
+    // MARK: Searching
+
+    /// The logins whose search is outdated, which after ``repeatSearches(until:)`` without a deadline means failed.
+    var namesWithOutdatedSearch: [String] { outdatedSearches.compactMap { entries[$0]?.name } }
+
+    var unsearchedCount: Int { entries.values.count { $0.filter == nil } }
+
+    func search(for row: CurrentValue.Row, planned: LoginShape?) throws -> Search {
+        var search = Search()
+        guard let record = try store.environment.read({ txn in try store.secrets.record(row: row.key, in: txn) }),
+            case let rotating = try store.rotations.rotatingLogin(of: record), let shape = planned ?? rotating.shape
+        else { return search }
+        let logins = try KnownLogins(of: record, rotating, shape: shape, isPlanned: planned != nil, in: store)
+        (search.owner, search.isEnabled) = (store.secrets.arn(of: record), rotating.isEnabled)
+        search.query = ValueFilter.Query(logins.searches.map(\.password))
+        search.use.hasPassedCheck = logins.hasPassedCheck
+        search.use.ending = rotating.hasPendingPassword ? nil : rotating.keepsCurrentLogin ? .previous : .current
+        for (candidate, entry) in entries where entry.filter?.mayContain(anyOf: search.query) == true {
+            guard let value = try? store.exposure.currentValue(at: candidate) else { continue }
+            let fields = value.fields
+            let copies = logins.searches.flatMap {
+                $0.copies(in: value, fields: fields) {
+                    search.sources.insert(value.name.folder)
+                    return siblings(of: value)
+                }
+            }
+            guard !copies.isEmpty else { continue }
+            search.sources.insert(value.name[...])
+            search.use.copies += candidate == row ? copies : try addingRotation(of: value, to: copies)
+        }
+        if search.use.copies.contains(where: \.canFollow) {
+            let followers = try store.rotations.followers(of: record).map(\.name.rawValue)
+            for (index, copy) in search.use.copies.enumerated() {
+                search.use.copies[index].follows = copy.canFollow && followers.contains(copy.name)
+            }
+        }
+        search.use.copies.sort { ($0.isCertain ? 0 : 1, $0.description) < ($1.isCertain ? 0 : 1, $1.description) }
+        return search
+    }
+
+    private func addingRotation(of value: CurrentValue, to copies: [PasswordCopy]) throws -> [PasswordCopy] {
+        guard let record = value.record else { return copies }
+        let rotates = try store.rotations.rotatingLogin(of: record).isEnabled
+        let isReplica =
+            try store.environment.read { txn in try store.secrets.primaryRegion(of: record, in: txn) } != nil
+        return copies.map {
+            var copy = $0
+            copy.rotates = rotates
+            copy.canFollow = copy.canFollow && !rotates && !isReplica
+            return copy
+        }
+    }
+
+    private func siblings(of value: CurrentValue) -> NamedValues {
+        let folder = value.name.folder
+        let rows = entries.filter { _, entry in
+            entry.name.utf8.starts(with: folder.utf8) && entry.name.folder == folder
+                && LoginSources.mayBeSibling(entry.name, ofPassword: value.name)
+        }
+        let siblings = rows.keys.compactMap { try? store.exposure.currentValue(at: $0) }.sorted { $0.name < $1.name }
+        return NamedValues(([value] + siblings).compactMap { sibling in sibling.value.map { (sibling.name, $0) } })
+    }
+}

@@ -1,0 +1,93 @@
+internal import CommandLine
+internal import Operator
+internal import Rotation
+internal import Secrets
+internal import State
+
+/// The codes of the findings about copies of rotating logins.
+enum CopyFindingCode: String, FindingCode {
+    case rotationHasCopies = "rotation-has-copies"
+    case loginCopied = "login-copied"
+
+    static let topic = RotationFindingCode.topic
+
+    var entry: FindingEntry {
+        switch self {
+        case .rotationHasCopies:
+            FindingEntry(
+                .warning, fixTouches: .production, concernsStandby: false,
+                meaning: """
+                    Other values have [copies](docs/reference/rotation.md#copies) of this secret's login. A scheduled \
+                    rotation waits while it would end one. A copy of an ended login no longer logs in.
+                    """,
+                fix: "`conclave secret rotate SECRET --dry-run` names the copies. Fix each as for `login-copied`.")
+        case .loginCopied:
+            FindingEntry(
+                .warning, fixTouches: .production, concernsStandby: false,
+                meaning: """
+                    Names one copy that `rotation-has-copies` counts. Only operators see it, since it tells that two \
+                    values have the same password.
+                    """,
+                fix: """
+                    Give the copy its own database user, or delete it and let its application read the rotating \
+                    secret. If it is another login, run `conclave secret rotate SECRET --not-a-copy NAME`.
+                    """)
+        }
+    }
+}
+
+extension LoginUseIndex {
+    func findings(in scope: FindingScope) throws -> [Finding] {
+        var (byRotation, byCopy): ([AccountID: [Finding]], [Finding]) = ([:], [])
+        for search in try recentSearches().sorted(by: { $0.owner?.name.rawValue ?? "" < $1.owner?.name.rawValue ?? "" })
+        {
+            guard let owner = search.owner, scope.includes(owner.account) else { continue }
+            // While rotation is off, only a copy that has stopped working matters.
+            let copies = search.use.copies.filter {
+                $0.isCertain && ($0.age == .ended || search.isEnabled && !($0.follows && $0.age == .current))
+            }
+            guard !copies.isEmpty else { continue }
+            let dependants = Set(search.isEnabled ? search.use.dependants : [])
+            byCopy += copies.map { Self.finding(for: $0, of: owner, blocks: dependants.contains($0)) }
+            guard search.use.hasPassedCheck else { continue }
+            byRotation[owner.account, default: []].append(Self.finding(for: owner, copies, blocking: dependants.count))
+        }
+        return (Array(byRotation.values) + [byCopy]).flatMap { findings in
+            let rest = findings.dropFirst(scope.listedMax)
+            return findings.prefix(scope.listedMax) + (rest.first.map { [$0.overflow(rest.count)] } ?? [])
+        }
+    }
+
+    /// Names no copy, since whoever may describe the secret sees this.
+    private static func finding(for owner: SecretARN, _ copies: [PasswordCopy], blocking: Int) -> Finding {
+        let ended = copies.count { $0.age == .ended }
+        let later = copies.count - ended - blocking
+        let sentences = [
+            (blocking, "No scheduled rotation starts, since it would end the login in"),
+            (later, "A later rotation will wait, since the login is also in"),
+            (ended, "A login that no longer works is still in"),
+        ].filter { $0.0 > 0 }.map { "\($1) \($0.counted("other value"))." }
+        return Finding(
+            CopyFindingCode.rotationHasCopies, subject: "\(owner)", owner: .secret(owner.account, arn: "\(owner)"),
+            text: sentences.joined(separator: " ") + " Give each copy its own database user, or delete it and let its "
+                + "application read this secret. After a leak, 'conclave secret rotate --force' rotates at once.",
+            advice: "List the copies: conclave secret rotate \(owner.name.rawValue) --dry-run")
+    }
+
+    private static func finding(for copy: PasswordCopy, of owner: SecretARN, blocks: Bool) -> Finding {
+        let (name, place) = (owner.name.rawValue, copy.description.asOneLine)
+        let problem =
+            copy.age == .ended
+            ? "\(place) has a former login of \(name), which no longer works."
+            : "\(place) has the login of \(name), so \(blocks ? "no scheduled rotation starts" : "a later rotation will wait")."
+        let advice =
+            copy.follows || copy.canFollow && copy.age != .ended
+            ? "Let it rotate with that secret: conclave secret rotate \(name)"
+            : "Give it its own database user, or delete it and let its application read \(name). If it is another login: "
+                + "conclave secret rotate \(name) --not-a-copy \(place.asShellWord)"
+        return Finding(
+            CopyFindingCode.loginCopied,
+            subject: copy.arn + (copy.member.map { "#" + $0.asOneLine } ?? "") + " and " + name,
+            text: problem, advice: advice, isConfidential: true)
+    }
+}

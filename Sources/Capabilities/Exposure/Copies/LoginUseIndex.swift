@@ -1,0 +1,106 @@
+internal import API
+internal import AuditRecords
+internal import ByteCodec
+internal import LMDB
+internal import ParameterStore
+internal import Rotation
+internal import RotationClient
+internal import Secrets
+internal import State
+internal import Synchronization
+
+/// Keeps the ``AccountValues`` of the accounts that rotate a login, or have planned to, in step with the state. A node
+/// without such an account reads nothing, and tracks no writes. Thread-safe.
+final class LoginUseIndex: LoginUseSource {
+    /// How long one round of findings may read changed values, and how long it may then search.
+    private static let findingsWorkTime = Duration.milliseconds(400)
+
+    private let store: StateStore
+    private let accounts = Mutex<[AccountID: AccountValues]>([:])
+
+    init(store: StateStore) { self.store = store }
+
+    func everySecond() {}
+
+    func use(of secret: SecretKey, planned: LoginShape?) throws -> LoginUse {
+        let values = try accounts.withLock { accounts in
+            try noteChanges(in: &accounts, adding: [secret.account])
+            accounts[secret.account]?.catchUp()
+            return accounts[secret.account]
+        }
+        guard let values else { return LoginUse() }
+        let row = CurrentValue.Row(isParameter: false, key: StateKeys.secret(secret).array)
+        var use = try values.search(for: row, planned: planned).use
+        use.unsearchedCount = values.unsearchedCount
+        return use
+    }
+
+    func secretsWithDependants() throws -> Set<SecretKey> {
+        try update(within: nil) { account, values in
+            values.searches.values.filter { !$0.use.dependants.isEmpty }.compactMap(\.owner?.secretKey)
+                + values.namesWithOutdatedSearch.compactMap { SecretName($0) }.map {
+                    SecretKey(account: account, name: $0)
+                }
+        }.reduce(into: []) { $0.insert($1) }
+    }
+
+    /// Returns the searches that have found anything. After a start or a burst of writes they lag by a few calls.
+    func recentSearches() throws -> [AccountValues.Search] {
+        try update(within: Self.findingsWorkTime) { $1.searches.values.filter { !$0.use.copies.isEmpty } }
+    }
+
+    func authorizeRead(of copy: PasswordCopy, _ call: Call) -> Bool {
+        guard let permissions = try? call.services.authorizer.permissions(of: call) else { return false }
+        guard let id = ParameterID(arn: copy.arn) else {
+            return (try? call.value(ofSecret: copy.arn, VersionSelector(label: .current), permissions)) != nil
+        }
+        guard call.mayReadPlaintext(of: id, by: permissions) else { return false }
+        call.state.audit?.add { $0.add(.resource, copy.arn) }
+        return true
+    }
+
+    private func update<Item: Sendable>(within time: Duration?, select: (AccountID, AccountValues) -> [Item]) throws
+        -> [Item]
+    {
+        try accounts.withLock { accounts in
+            try noteChanges(in: &accounts, adding: [])
+            let deadline = time.map { ContinuousClock.now + $0 }
+            for account in Array(accounts.keys) { accounts[account]?.catchUp(until: deadline) }
+            let searchDeadline = time.map { ContinuousClock.now + $0 }
+            for account in Array(accounts.keys) { accounts[account]?.repeatSearches(until: searchDeadline) }
+            return accounts.flatMap(select)
+        }
+    }
+
+    private func noteChanges(in accounts: inout [AccountID: AccountValues], adding requested: Set<AccountID>) throws {
+        let index = try store.environment.read { txn in try store.position(in: txn).appliedIndex }
+        func changedKeys(_ table: StateTable) -> [[UInt8]]? {
+            table.changedRows.takeKeys(through: index, for: ObjectIdentifier(Self.self))
+        }
+        let (rotations, functions) = (changedKeys(store.tables[.rotations]), changedKeys(store.tables[.functions]))
+        do {
+            var wanted = requested.union(accounts.keys)
+            if rotations != [] || functions != [] {
+                wanted.formUnion(try store.rotations.accountsWithSharedLogins(except: wanted))
+            }
+            guard !wanted.isEmpty else { return }
+            let (secrets, parameters) = (changedKeys(store.tables.secrets), changedKeys(store.tables[.parameters]))
+            if secrets == nil || parameters == nil || rotations == nil { accounts = [:] }
+            let rows =
+                (secrets ?? []).map { CurrentValue.Row(isParameter: false, key: $0) }
+                + (parameters ?? []).map { CurrentValue.Row(isParameter: true, key: $0) }
+            let numbers = (rotations ?? []).compactMap { StateKeys.number(decoding: $0.span.bytes) }
+            for account in wanted {
+                if accounts[account] == nil { accounts[account] = try AccountValues(of: account, in: store) }
+                let prefix = StateKeys.account(account).array
+                for row in rows where row.key.starts(with: prefix) { accounts[account]?.noteChange(of: row) }
+                accounts[account]?.noteChangedRotations(of: numbers)
+                if functions != [] { accounts[account]?.noteChangedRotations(of: nil) }
+            }
+        } catch {
+            // The keys are taken, so the next call must start anew.
+            store.tables[.rotations].changedRows.invalidateAll(at: index)
+            throw error
+        }
+    }
+}
