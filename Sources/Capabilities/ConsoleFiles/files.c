@@ -552,6 +552,9 @@ static const ConsoleFile files[] = {
     {"secrets/needs.js", (Text){
         #embed "pages/secrets/needs.js" suffix(, 0)
     }},
+    {"secrets/owned-login.js", (Text){
+        #embed "pages/secrets/owned-login.js" suffix(, 0)
+    }},
     {"secrets/permissions.js", (Text){
         #embed "pages/secrets/permissions.js" suffix(, 0)
     }},

@@ -49,7 +49,10 @@ package struct RotationCapability: SimpleCapability {
         ]) { [rotationFindings] in
             try rotationFindings.findings(in: $0, at: WallClock.now)
         }
-        return [FunctionSessions(), runners, findings, NeededSecretGuard(needs: rotationFindings.neededSecrets)]
+        return [
+            FunctionSessions(), LoginGuard(), runners, findings,
+            NeededSecretGuard(needs: rotationFindings.neededSecrets),
+        ]
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] {

@@ -28,6 +28,8 @@ package struct APIClient: Sendable {
     /// Whether reads pass the ``ClusterCheck`` too. For a command that decides by them what to write: it must not take
     /// another server's values for a doubt, or for a request that already holds.
     package var preparesWrites = false
+    /// Sent with every write of a secret's value or labels. Nil lets the writes change a rotating login, as in AWS.
+    package var loginRule: LoginRule? = .same
     private var credentialsProvider: (@Sendable () -> AccessCredentials?)?
     private var onSessionReplaced: (@Sendable (AccessCredentials) -> Void)?
     let failover: Failover

@@ -15,7 +15,8 @@ struct SecretEdit: AsyncParsableCommand {
 
             The editor is $EDITOR, else $VISUAL, else vi. Nothing is stored if the text is unchanged or empty, or if \
             the editor fails. If the edit looks like a mistake, such as broken JSON, the command offers to edit \
-            it again or to store it anyway; without a terminal, it stores nothing.
+            it again or to store it anyway; without a terminal, it stores nothing. The same goes for another server, \
+            user or password in a database login that rotates.
 
             Example:
               conclave secret edit prod/shop/db
@@ -27,11 +28,13 @@ struct SecretEdit: AsyncParsableCommand {
     @Flag(help: "Store the text even if it looks like a mistake.")
     var force = false
 
+    @OptionGroup var login: NewLoginOption
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
         var secret = try SingleSecretClient(self.secret, options)
         secret.client.preparesWrites = true
+        secret.client.loginRule = login.rule
         var base = try await secret.read(ValueReference(id: secret.id))
         guard base.value.isText else {
             throw CommandFailure("'\(base.name)' is binary; replace it with 'conclave secret set --file'")
@@ -44,11 +47,15 @@ struct SecretEdit: AsyncParsableCommand {
             await secret.client.close()
             let newValue = try editUntilAccepted(draft, replacing: base)
             guard newValue != base.value else { return try report(nil, after: base) }
-            let rotationWarning: String?
             let version: String
             do {
-                rotationWarning = try await secret.rotationWarning(writing: newValue.bytes, replacing: base.value.bytes)
-                version = try await secret.replace(base, with: newValue)
+                guard let stored = try await Self.store(newValue, replacing: base, in: secret) else {
+                    draft = newValue.bytes
+                    continue
+                }
+                version = stored
+            } catch let refusal as LoginRefused {
+                throw refusal
             } catch let conflict as EditConflict {
                 try Self.offerToEditAgain(
                     after: conflict, question: "\(conflict.cause). Edit it again, with both values?")
@@ -62,18 +69,35 @@ struct SecretEdit: AsyncParsableCommand {
                 draft = newValue.bytes
                 continue
             }
-            return try report(version, after: base, warning: rotationWarning)
+            return try report(version, after: base)
+        }
+    }
+
+    /// Returns the new version's ID; nil if the user wants to edit a refused login again.
+    private static func store(
+        _ value: FetchedSecretValue, replacing base: FetchedVersion, in secret: SingleSecretClient
+    )
+        async throws -> String?
+    {
+        var secret = secret
+        do { return try await secret.replace(base, with: value) } catch let refusal as LoginRefused {
+            await secret.client.close()
+            let question = "Not stored. \(refusal.cause)\nYour text is kept. Edit it again?"
+            if try ask(question, default: true, orThrow: refusal) { return nil }
+            let consent = "Does the database have this login already? If not, your text is discarded."
+            guard try ask(consent, default: false, orThrow: refusal) else { throw refusal }
+            secret.client.loginRule = nil
+            return try await secret.replace(base, with: value)
         }
     }
 
     /// - Parameter newVersion: Nil if nothing was changed.
-    private func report(_ newVersion: String?, after base: FetchedVersion, warning: String? = nil) throws {
+    private func report(_ newVersion: String?, after base: FetchedVersion) throws {
         var outcome = SecretOutcome(name: base.name, arn: base.arn, versionId: newVersion ?? base.versionID)
         outcome.changed = newVersion != nil
         try CommandReport(
             outcome,
-            text: newVersion.map { "Updated \(base.name), version \($0).\n" } ?? "\(base.name) is unchanged.\n",
-            warnings: warning.map { [$0] } ?? []
+            text: newVersion.map { "Updated \(base.name), version \($0).\n" } ?? "\(base.name) is unchanged.\n"
         ).print(as: options.format)
     }
 

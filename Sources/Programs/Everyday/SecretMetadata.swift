@@ -12,7 +12,8 @@ struct SecretMetadata {
     var arn: String { json["ARN"]?.text ?? "" }
     var isDeleted: Bool { json["DeletedDate"] != nil }
     var isRotationEnabled: Bool { if case .bool(true)? = json["RotationEnabled"] { true } else { false } }
-    var isRotationUnderWay: Bool { isRotationEnabled && pendingVersion != nil }
+    /// Whether the cluster guards a database login in the secret. Known only if the request had `CheckLogin`.
+    var hasOwnedLogin: Bool { json["HasOwnedLogin"] != nil }
 
     /// Whether the secret is a read-only copy of one in another region or account.
     var isReplica: Bool {

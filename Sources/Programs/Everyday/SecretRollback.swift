@@ -1,6 +1,8 @@
 internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
+internal import FoundationEssentials
+internal import Import
 internal import JSON
 internal import SecretReader
 
@@ -9,6 +11,9 @@ struct SecretRollback: AsyncParsableCommand, VersionSelectingCommand {
         commandName: "rollback", abstract: "Make an earlier version of a secret current again.",
         discussion: """
             The version that was current becomes AWSPREVIOUS, so a second rollback undoes the first.
+
+            A database login that rotates stays as it is, since its earlier passwords no longer work. The rest of the \
+            earlier value is then stored as a new version.
 
             Example:
               conclave secret rollback prod/shop/db
@@ -23,10 +28,12 @@ struct SecretRollback: AsyncParsableCommand, VersionSelectingCommand {
     @Option(help: "ID or label of the version.")
     var to = "AWSPREVIOUS"
 
+    @OptionGroup var login: NewLoginOption
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
         var secret = try SingleSecretClient(self.secret, options)
+        secret.client.loginRule = login.rule
         let description = try await secret.call("DescribeSecret")
         var outcome = SecretOutcome(description)
         guard let current = Self.version(labelled: VersionPlan.currentLabel, in: description) else {
@@ -45,15 +52,43 @@ struct SecretRollback: AsyncParsableCommand, VersionSelectingCommand {
             return try CommandReport(outcome, text: "\(outcome.name) is at version \(target.asOneLine) already.\n")
                 .print(as: options.format)
         }
-        _ = try await secret.checkResponse(try await secret.moveCurrentLabel(from: current, to: target))
-        try CommandReport(outcome, text: "Rolled \(outcome.name) back to version \(target.asOneLine).\n").print(
-            as: options.format)
-        let metadata = SecretMetadata(description)
-        guard metadata.isRotationEnabled else { return }
-        let notice = SingleSecretClient.checkNotice(for: await secret.rotatedLogin(of: metadata))
-        FileHandles.printToStandardError(
-            "This secret rotates, and a rollback changes no password in its database.\(notice) "
-                + "If applications cannot log in now, undo it: conclave secret rollback \(outcome.name)")
+        var text = "Rolled \(outcome.name) back to version \(target.asOneLine).\n"
+        let move = try await secret.moveCurrentLabel(from: current, to: target)
+        if let refusal = LoginRefused(move) {
+            secret.id = outcome.arn
+            let stored = try await Self.storeKeepingLogin(target, in: &secret, after: refusal)
+            outcome.versionId = stored["VersionId"]?.text
+            if stored["LoginKept"] != nil {
+                outcome.loginKept = true
+                text += "It keeps its current database login, in the new version \(outcome.versionId ?? "").\n"
+            }
+        } else {
+            _ = try await secret.checkResponse(move)
+        }
+        try CommandReport(outcome, text: text).print(as: options.format)
+    }
+
+    /// Stores the value of `version` again, and lets the cluster put the current login into it.
+    private static func storeKeepingLogin(
+        _ version: String, in secret: inout SingleSecretClient, after refusal: LoginRefused
+    )
+        async throws -> JSONValue
+    {
+        func failure(_ refusal: LoginRefused) -> CommandFailure {
+            CommandFailure(
+                "nothing was rolled back, since a rollback changes no password in a database. \(refusal.cause)\n"
+                    + "'conclave secret history' lists the other versions. If \(NewLoginOption.advice).")
+        }
+        let earlier = try await secret.send("GetSecretValue") { $0.member("VersionId", version) }
+        guard let value = earlier.value else { throw failure(refusal) }
+        secret.client.loginRule = .keep
+        let token = UUID().uuidString.lowercased()
+        do { return try await secret.call("PutSecretValue") { $0.members(of: value, version: token) } } catch let
+            refusal
+            as LoginRefused
+        {
+            throw failure(refusal)
+        }
     }
 
     private static func version(labelled label: String, in description: JSONValue) -> String? {

@@ -22,7 +22,8 @@ struct SecretSet: AsyncParsableCommand {
             a string, unless it is a number, boolean, list or object and the new value is one too.
 
             The command refuses a likely mistake, such as plain text in place of a JSON object, an empty or mistyped \
-            member, or a space around a password.
+            member, or a space around a password. Only --new-login replaces the server, user or password of a database \
+            login that rotates.
 
             Example:
               conclave secret set prod/shop/API_KEY --generate
@@ -47,6 +48,7 @@ struct SecretSet: AsyncParsableCommand {
     @Flag(help: "Store the value even if it or the name looks like a mistake.")
     var force = false
 
+    @OptionGroup var login: NewLoginOption
     @OptionGroup var options: ClientOptions
 
     /// Captures extra arguments, because ArgumentParser's own error would quote them and one may be the secret value.
@@ -77,6 +79,7 @@ struct SecretSet: AsyncParsableCommand {
         let isMember = reference == ValueReference(id: reference.source.id, member: reference.member ?? "")
         var client = try SingleSecretClient(isMember ? reference.source.id : secret, options)
         client.client.preparesWrites = true
+        client.client.loginRule = login.rule
         let place = name?.maskedName ?? secret
         var doubts = Doubts()
         for cause in Self.nameDoubts(about: reference, isAssignment: name != nil) { doubts.add(cause, at: place) }
@@ -92,7 +95,6 @@ struct SecretSet: AsyncParsableCommand {
             for cause in causes { all.add(cause, at: place) }
             try all.refuse(unlessForced: force)
         }
-        let rotationWarning = try await client.rotationWarning(writing: bytes, to: reference.member)
         let outcome: SecretOutcome
         if let member = reference.member {
             outcome = try await Self.store(bytes, as: member, in: &client) {
@@ -111,10 +113,8 @@ struct SecretSet: AsyncParsableCommand {
         }
         let verb = outcome.created == true ? "Created" : outcome.added == true ? "Added" : "Updated"
         let form = binary || bytes.isUTF8 ? "" : " as binary"
-        try CommandReport(
-            outcome, text: "\(verb) \(subject)\(form), version \(outcome.versionId ?? "").\n",
-            warnings: rotationWarning.map { [$0] } ?? []
-        ).print(as: options.format)
+        try CommandReport(outcome, text: "\(verb) \(subject)\(form), version \(outcome.versionId ?? "").\n")
+            .print(as: options.format)
     }
 
     private static func nameDoubts(about reference: ValueReference, isAssignment: Bool) -> [String] {

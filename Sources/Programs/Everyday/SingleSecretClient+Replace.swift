@@ -9,7 +9,7 @@ internal import SecretReader
 /// Compare-and-set writes, which never overwrite a value that the caller has not seen.
 extension SingleSecretClient {
     /// A temporary label for the new version, since a version cannot be written without one.
-    private static let draftLabel = "CONCLAVE_EDIT"
+    private static let draftLabel = LoginRule.draftLabel
     private static let attemptsMax = 12
 
     /// Stores what `change` makes of the current value. If another write comes first, `change` is applied to that.
@@ -46,7 +46,12 @@ extension SingleSecretClient {
         // Move the current label onto the version that has it. This no-op detects a missing permission or an earlier
         // conflict before a draft exists.
         try await makeCurrent(old.versionID, after: old)
-        let version = try await putDraft(value).versionID
+        let version: String
+        do { version = try await putDraft(value).versionID } catch let refusal as LoginRefused {
+            // A rotation may have finished since, which is a conflict and not the writer's mistake.
+            try await makeCurrent(old.versionID, after: old)
+            throw refusal
+        }
         var failure: (any Error)?
         do { try await makeCurrent(version, after: old) } catch let conflict as EditConflict {
             failure = conflict

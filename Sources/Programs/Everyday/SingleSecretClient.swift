@@ -59,6 +59,7 @@ struct SingleSecretClient {
 
     /// Returns the response's JSON. For an error response, throws a failure that has a hint where one applies.
     mutating func checkResponse(_ answer: SecretsAnswer) async throws -> JSONValue {
+        if let refusal = LoginRefused(answer) { throw refusal }
         do throws(ClientFailure) { return try answer.successBody() } catch {
             throw await addingHint(error.withContext("'\(id)'"))
         }
@@ -110,6 +111,8 @@ struct SecretOutcome: Encodable {
     var changed: Bool?
     /// True if an existing secret got a new member; otherwise absent.
     var added: Bool?
+    /// True if a rollback has left the database login as it was; otherwise absent.
+    var loginKept: Bool?
     var deletionDate: String?
 
     init(name: String, arn: String, versionId: String?) {

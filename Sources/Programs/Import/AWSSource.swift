@@ -32,7 +32,6 @@ struct AWSSource: ImportSource {
         }
         let id = secret["ARN"]?.text ?? name
         var item = ImportItem(name: name, try await read(secret, id: id))
-        item.mayRotateAtSource = true
         if case .success = item.secret {
             item.protections = SourceProtections(
                 keyID: secret["KmsKeyId"]?.text, policy: try await .init(of: id, using: client))

@@ -46,8 +46,6 @@ struct ImportItem {
     var protections: SourceProtections?
     /// Whether this is the JSON secret of `--secret`.
     var isWholeFile = false
-    /// Whether the source is a Secrets Manager, which may still be the one that rotates the password.
-    var mayRotateAtSource = false
     /// Whether a file gives the name an empty or null value.
     private(set) var hasNoValue = false
 

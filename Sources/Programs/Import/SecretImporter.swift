@@ -55,8 +55,8 @@ package struct SecretImporter {
         else { return [] }
         let members = Self.removedMembers(replacing: stored, with: value)
         guard !members.isEmpty else { return [] }
-        let description = try await cluster.call("DescribeSecret") { $0.member("SecretId", item.name) }
-        if case .refused = try await judgeReplacement(of: stored, with: value, item, description: description) {
+        let description = try await describe(item.name)
+        if case .refused = try await judgeReplacement(with: value, item.name, description: description) {
             return []
         }
         return members
@@ -157,7 +157,7 @@ package struct SecretImporter {
     private mutating func importSecret(_ secret: ImportedSecret, of item: ImportItem) async throws -> ImportReport.Entry
     {
         let name = item.name
-        let description = try await cluster.call("DescribeSecret") { $0.member("SecretId", name) }
+        let description = try await describe(name)
         let isNew = description.code == "ResourceNotFoundException"
         if description.code == "AccessDeniedException", item.isWholeFile {
             throw InvalidValue(
@@ -168,11 +168,11 @@ package struct SecretImporter {
         guard description.json?["DeletedDate"] == nil else { throw Self.deletedError }
         let secret = isNew ? secret.withImpliedPrevious : secret
         let (missingLabels, differingLabels, change) = try await compare(secret, name, with: description.labels)
-        var isRotating = false
+        var keepsLogin = false
         if let change {
-            switch try await judgeReplacement(of: change.stored, with: change.new, item, description: description) {
+            switch try await judgeReplacement(with: change.new, name, description: description) {
             case .allowed: break
-            case .doubtful: isRotating = true
+            case .keepsLogin: keepsLogin = true
             case .refused(let reason):
                 var entry = ImportReport.Entry(name: name, result: .different, reason: reason)
                 entry.isKeptForRotation = true
@@ -188,7 +188,7 @@ package struct SecretImporter {
             var entry = ImportReport.Entry(
                 name: name, result: .different,
                 reason: "has another value in the cluster (\(differingLabels.joined(separator: ", "))); \(remedy)"
-                    + (isRotating ? ", but it rotates, so the source may be out of date" : ""))
+                    + (keepsLogin ? ", but keeps its rotating login" : ""))
             entry.overwriteNeedsForce = needsForce
             return entry
         }
@@ -208,13 +208,14 @@ package struct SecretImporter {
         if isDryRun {
             try await probeWrites(writes.map(\.labels), name)
         } else {
-            for (version, labels) in writes { try await write(version, labels, name) }
+            for (version, labels) in writes { try await write(version, labels, name, keepsLogin: keepsLogin) }
         }
-        if isRotating { warnOfReplacedRotatingSecret(name) }
         if let history { try await importHistory(history, name) }
         return ImportReport.Entry(
             name: name, result: isNew ? .created : differingLabels.isEmpty ? .completed : .overwritten,
-            reason: removal.map { "it " + $0 }, skipped: item.protections?.notCopied(losing: lost) ?? [])
+            reason: removal.map { "it " + $0 },
+            skipped: (keepsLogin ? ["its login, which rotates"] : [])
+                + (item.protections?.notCopied(losing: lost) ?? []))
     }
 
     /// Returns the top-level members of `old` that `new` lacks. Only a JSON object has members.
@@ -342,11 +343,16 @@ package struct SecretImporter {
         return answer.json?["ARN"]?.text ?? name
     }
 
-    mutating func write(_ version: ImportedSecret.Version, _ labels: [String], _ name: String) async throws {
+    mutating func write(_ version: ImportedSecret.Version, _ labels: [String], _ name: String, keepsLogin: Bool = false)
+        async throws
+    {
+        var (client, version) = (cluster, version)
+        // With the current login, it is no longer the source's version.
+        if keepsLogin, labels.contains(VersionPlan.currentLabel) { (client.loginRule, version.id) = (.keep, nil) }
         // Rewriting an existing version adds no labels, and its ID may belong to a different value. In either case,
         // retry with a new ID.
         for id in [version.id ?? Self.newVersionID(), Self.newVersionID()] {
-            let answer = try await cluster.call("PutSecretValue") { json in
+            let answer = try await client.call("PutSecretValue") { json in
                 json.member("SecretId", name)
                 json.member("ClientRequestToken", id)
                 Self.writeValue(version.value, to: &json)
@@ -383,7 +389,7 @@ package struct SecretImporter {
         json.endArray()
     }
 
-    private static func writeValue(_ value: FetchedSecretValue, to json: inout JSONWriter) {
+    static func writeValue(_ value: FetchedSecretValue, to json: inout JSONWriter) {
         if value.isText {
             json.member("SecretString", secretText: value.bytes)
         } else {
@@ -404,6 +410,7 @@ package struct SecretImporter {
 extension SecretsAnswer {
     /// - Throws: ``InvalidValue`` with the cluster's error message, unless the request succeeded.
     func requireSuccess() throws(InvalidValue) {
+        if let loginRefusal { throw loginRefusal }
         guard status == 200 else { throw InvalidValue("is refused by the cluster: \(refusal)") }
     }
 

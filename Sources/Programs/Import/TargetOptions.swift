@@ -12,6 +12,8 @@ extension ImportCommands {
         @Flag(help: "Write a new version where the cluster has another value.")
         var overwrite = false
 
+        @OptionGroup var login: NewLoginOption
+
         @Option(help: "Output: text or json.")
         var format = OutputFormat.text
 
@@ -93,6 +95,7 @@ extension ImportCommands {
         private func makeClusterClient() throws -> APIClient {
             var client = try APIClient(try identity.settingsSource(), retryPolicy: .bulk)
             client.preparesWrites = true
+            client.loginRule = login.rule
             return client
         }
 

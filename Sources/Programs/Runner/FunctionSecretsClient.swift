@@ -12,7 +12,10 @@ struct FunctionSecretsClient: Sendable {
     /// - Throws: ``FunctionFailure`` if the cluster refuses the call; its type is the AWS error code.
     @discardableResult
     func call(_ operation: String, _ write: (inout JSONWriter) -> Void) async throws -> SecretsAnswer {
-        let answer = try await cluster.signing { credentials }.call(operation, isIdempotent: true, write)
+        var client = cluster.signing { credentials }
+        // A rotation is what changes the login.
+        client.loginRule = nil
+        let answer = try await client.call(operation, isIdempotent: true, write)
         guard answer.status == 200 else {
             throw FunctionFailure(
                 answer.code ?? "Unknown", "\(operation): \(answer.message ?? "status \(answer.status)")")

@@ -24,6 +24,7 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
     private struct Entry {
         var target = Target.undetermined
         var beforeDeletion: Range<Int>?
+        var beforeRotation: Range<Int>?
         /// What a delivery that creates the item again is compared with.
         var deleted: (suffix: ARNSuffix?, lastRotatedAt: Timestamp?)?
         var summary = ChangeSummary(isOnlyReplicated: true)
@@ -109,6 +110,7 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
         }
         let entry = progress.withLock { $0.entries[item] } ?? Entry()
         var history = ItemHistory(beforeDeletion: try entry.beforeDeletion.map(load), summary: entry.summary)
+        history.beforeRotation = try entry.beforeRotation.map(load)
         switch entry.target {
         case .undetermined: break
         case .absent: history.summary.reason = .created
@@ -177,7 +179,9 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
                 !change.isLocal && change.after?.isOverwrittenSinceRotation == true
                 && change.after?.content.current?.id != change.before?.rotationToken
             guard selection.principals.isEmpty || oldEntry != nil || isOverwritten else { return nil }
-            entry = Entry()
+            var earliest = entry.beforeRotation
+            if case .saved(let range) = entry.target, earliest == nil { earliest = range }
+            entry = Entry(beforeRotation: selection.principals.isEmpty ? earliest : nil)
             entry.summary.reason = isOverwritten ? .rotatedAndOverwritten : .rotated
             return entry
         }

@@ -77,6 +77,8 @@ struct ItemHistory<Saved> {
     var target: Saved?
     /// The state just before the item was deleted.
     var beforeDeletion: Saved?
+    /// The state that would be the target if no rotation had followed. Known only in an undo of all authors.
+    var beforeRotation: Saved?
     var summary = ChangeSummary()
 }
 

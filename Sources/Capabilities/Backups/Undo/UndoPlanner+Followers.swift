@@ -13,10 +13,6 @@ extension UndoPlanner {
         let bytes: SecretBytes
         let hasNewerLogin: Bool
         let isOwnerRotating: Bool
-
-        func isCurrent(in saved: SavedSecret, _ keyring: Keyring) throws -> Bool {
-            try saved.currentValue(keyring)?.hasSameBytes(as: bytes) == true
-        }
     }
 
     /// Returns nil unless a rotation lists the secret as a follower, and the version is a URL for that login.
@@ -41,7 +37,7 @@ extension UndoPlanner {
 }
 
 extension SavedSecret {
-    fileprivate func currentValue(_ keyring: Keyring) throws -> SecretBytes? {
+    func currentValue(_ keyring: Keyring) throws -> SecretBytes? {
         try secret.record.version(labelled: .current).flatMap { try secret.plaintext(of: $0.id, with: keyring) }
     }
 }

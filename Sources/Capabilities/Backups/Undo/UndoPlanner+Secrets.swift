@@ -9,6 +9,7 @@ internal import Rotation
 internal import Secrets
 internal import State
 internal import Telemetry
+internal import ValueScanning
 
 extension UndoPlanner {
     /// Limits the versions of a recreated secret. They all get new dates, so none can be evicted for a day, and a full
@@ -56,7 +57,7 @@ extension UndoPlanner {
                 return .leave("it was restored, and has lost its policy")
             }
         }
-        return try planRevert(of: current, to: target)
+        return try planRevert(of: current, to: target, keepingLogin: try valueKeepingLogin(of: target, history))
     }
 
     // MARK: A deleted secret
@@ -135,7 +136,10 @@ extension UndoPlanner {
 
     // MARK: An existing secret
 
-    private func planRevert(of current: SavedSecret, to target: SavedSecret) throws -> ItemPlan {
+    /// - Parameter kept: Replaces the value of `target`.
+    private func planRevert(of current: SavedSecret, to target: SavedSecret, keepingLogin kept: SecretBytes?) throws
+        -> ItemPlan
+    {
         let record = current.secret.record
         let targetRecord = target.secret.record
         var plan = ItemPlan(action: .revert)
@@ -167,7 +171,10 @@ extension UndoPlanner {
         var material: KeyMaterial?
         if let version = targetRecord.version(labelled: .current),
             case let follower = try followerValue(of: version, in: target),
-            try !(follower?.isCurrent(in: current, store.keyring) ?? hasValue(of: version, in: target, current))
+            case let replacement = follower?.bytes ?? kept,
+            try
+                !(replacement.map { try current.currentValue(store.keyring)?.hasSameBytes(as: $0) == true }
+                ?? hasValue(of: version, in: target, current))
         {
             guard !current.isRotating, follower?.isOwnerRotating != true else {
                 return .leave("a rotation is under way")
@@ -190,13 +197,14 @@ extension UndoPlanner {
                         plan.widenedAttributes.append("KMS key")
                     }
                     plan.restored.insert("value", at: 0)
-                    newValue = (version.kind, follower?.bytes ?? bytes)
+                    newValue = (version.kind, replacement ?? bytes)
+                    if kept != nil { plan.notes.append(Self.keptLoginNote) }
                     if follower?.hasNewerLogin == true { plan.notes.append("it gets the current login of its owner") }
                     if isFull { plan.evictedVersion = evictable?.id.rawValue }
                     if material == nil, target.secret.material(of: version.id) != nil {
                         plan.notes.append(Self.defaultKeyNote)
                     }
-                } else if record.version(version.id) != nil, follower?.hasNewerLogin != true {
+                } else if record.version(version.id) != nil, follower?.hasNewerLogin != true, kept == nil {
                     plan.restored.insert("value", at: 0)
                     plan.notes.append("it has no room for a version, so AWSCURRENT moves back")
                     commands.append(move(.current, to: version.id, of: record))

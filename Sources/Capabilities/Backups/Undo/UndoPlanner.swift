@@ -67,7 +67,11 @@ struct UndoPlanner: Sendable {
         let owner = try owningRegion(of: item)
         switch item {
         case .secret(let key):
-            let history = try history.history(of: key)
+            var history = try history.history(of: key)
+            // Nothing has followed the last rotation, but what preceded it may still be undone.
+            if history.target == nil, history.beforeRotation != nil, history.summary.reason == .rotated {
+                history.target = try SavedSecret.load(key, in: store)
+            }
             let record = try store.environment.read { try store.secrets.record(key, in: $0) }
             let isReplica = try owner != nil || isCrossAccountReplica(record, history)
             if isReplica, history.summary.isOnlyReplicated { return nil }
@@ -117,7 +121,7 @@ struct UndoPlanner: Sendable {
         }
         if let author = history.summary.laterAuthor { return .leave("\(author) changed it later") }
         if let note = history.summary.valueNote { plan.notes.append(note) }
-        if history.summary.reason == .rotated {
+        if history.summary.reason == .rotated, !plan.notes.contains(Self.keptLoginNote) {
             plan.notes.append("it returns to its last rotated value")
         }
         if history.summary.reason == .rotatedAndOverwritten {

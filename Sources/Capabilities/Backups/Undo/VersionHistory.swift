@@ -106,7 +106,16 @@ struct VersionHistory: ChangeHistory {
         let lastRotatedAt = try currentState.environment.read { [number = record.number] in
             try currentState.rotations.rotation(of: number, in: $0)
         }?.lastRotatedAt
+        var beforeRotation: SavedSecret?
         if let cutoff, let lastRotatedAt, lastRotatedAt > cutoff {
+            // If only the function has written since, the rotated value has the settings of that time already.
+            let authors = Set(laterVersions.prefix { $0.createdAt <= lastRotatedAt }.map(\.author))
+            if selection.principals.isEmpty, authors.count > 1,
+                let index = record.versions.indices.dropLast(laterVersions.count).last
+            {
+                beforeRotation = saved
+                beforeRotation?.secret.record.attach(.current, to: index)
+            }
             // Values from before the rotation no longer log in, so only later changes are undone.
             (undoneCount, summary) = countVersionsToUndo(
                 authors: laterVersions.drop { $0.createdAt <= lastRotatedAt }.map(\.author))
@@ -129,7 +138,7 @@ struct VersionHistory: ChangeHistory {
         }
         noteDisagreement(of: dates, in: &summary)
         saved.secret.record = record
-        return ItemHistory(target: saved, summary: summary)
+        return ItemHistory(target: saved, beforeRotation: beforeRotation, summary: summary)
     }
 
     /// Moves AWSCURRENT to the version that most likely had it, or records why that is unknown.

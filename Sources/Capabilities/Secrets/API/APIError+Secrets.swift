@@ -1,4 +1,5 @@
 package import API
+internal import AWSClient
 
 /// The errors that only Secrets Manager has (botocore `secretsmanager/2017-10-17`).
 extension APIError.Code {
@@ -7,6 +8,8 @@ extension APIError.Code {
     static let preconditionNotMet = secretsManager("PreconditionNotMetException")
     package static let publicPolicy = secretsManager("PublicPolicyException")
     static let resourceExists = secretsManager("ResourceExistsException")
+    /// Conclave's own, and only for a call with the member `Login`.
+    package static let loginChange = secretsManager(LoginRule.refusalCode)
 
     private static func secretsManager(_ name: String) -> Self { .service(ServiceErrorCode(service: "secretsmanager", name: name)) }
 }

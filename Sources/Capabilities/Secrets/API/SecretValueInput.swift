@@ -4,8 +4,10 @@ package import Keyring
 
 /// The value members of CreateSecret, PutSecretValue and UpdateSecret.
 package struct SecretValueInput: Sendable {
-    let string: SecretBytes?
-    let binary: SecretBytes?
+    package static let byteCountMax = 65_536
+
+    private(set) var string: SecretBytes?
+    private(set) var binary: SecretBytes?
 
     package init(reading members: inout Members) {
         string = members.optional("SecretString", Shapes.secretString)
@@ -22,6 +24,11 @@ package struct SecretValueInput: Sendable {
         case (nil, let bytes?): (.binary, bytes)
         case (_?, _?): throw .bothValues
         }
+    }
+
+    /// Replaces the value that was given, and keeps its kind.
+    package mutating func replace(with bytes: SecretBytes) {
+        if binary == nil { string = bytes } else { binary = bytes }
     }
 }
 

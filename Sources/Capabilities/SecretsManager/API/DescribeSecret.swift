@@ -10,12 +10,24 @@ enum DescribeSecret: SecretOperation {
     static let name = "DescribeSecret"
     static let isReadOnly = true
 
-    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<SecretDescription> {
+    struct Input: SecretInput {
+        let secretID: String
+        /// Conclave's own member, which asks for `HasOwnedLogin` in the response.
+        let checksLogin: Bool
+
+        init(reading members: inout Members) {
+            secretID = members.required("SecretId", Shapes.secretID)
+            checksLogin = members.flag("CheckLogin")
+        }
+    }
+
+    static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<SecretDescription> {
         try call.withAccessDates().flatMap { call throws(APIError) in try call.require(secret) }.flatMap { record throws(APIError) in
-            try call.accountReplication(of: record).map { link in
+            try call.accountReplication(of: record).map { link throws(APIError) in
                 var description = SecretDescription(record, call, versionsMember: "VersionIdsToStages")
                 (description.replicas, description.link) = (ReplicationStatus(of: record, at: call.now), link)
                 description.expiry = record.expiry
+                if input.checksLogin { description.hasOwnedLogin = try call.isGuarded(record) }
                 return description
             }
         }
@@ -34,6 +46,7 @@ struct SecretDescription: OutputStructure {
     var replicas: ReplicationStatus?
     var link: AccountReplication?
     var expiry: Expiry?
+    var hasOwnedLogin = false
 
     init(_ record: SecretRecord, _ call: Call, versionsMember: StaticString) {
         arn = call.arn(of: record).description
@@ -59,6 +72,7 @@ struct SecretDescription: OutputStructure {
         if let replicas, !replicas.isEmpty { replicas.write(to: &json) }
         link?.write(of: record.account, to: &json)
         if let expiry { json.member("ConclaveExpiryDate", expiry.end) }
+        if hasOwnedLogin { json.member("HasOwnedLogin", true) }
     }
 
     /// The record has come without its deprecated versions. The member is left out when no version has a label.

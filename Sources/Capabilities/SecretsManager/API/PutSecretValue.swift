@@ -1,4 +1,5 @@
 internal import API
+internal import AWSClient
 internal import Crypto
 internal import JSON
 internal import Rotation
@@ -13,9 +14,10 @@ enum PutSecretValue: SecretOperation {
     struct Input: SecretInput {
         let secretID: String
         let token: String?
-        let value: SecretValueInput
+        var value: SecretValueInput
         let stages: [String]?
         let rotationToken: SecretBytes?
+        let login: LoginRule?
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
@@ -23,6 +25,12 @@ enum PutSecretValue: SecretOperation {
             value = SecretValueInput(reading: &members)
             stages = members.optional("VersionStages", Shapes.versionStages)
             rotationToken = members.optional("RotationToken", Shapes.rotationToken)
+            login = LoginRule(reading: &members)
+        }
+
+        /// Whether the version becomes current, at once or as its writer's next step.
+        var isForCurrent: Bool {
+            stages?.contains { [StagingLabel.current.rawValue, LoginRule.draftLabel].contains($0) } ?? true
         }
     }
 
@@ -31,15 +39,34 @@ enum PutSecretValue: SecretOperation {
         let versionID: VersionID
         /// The labels that the version has now.
         let stages: [StagingLabel]
+        var isLoginKept = false
 
         func write(to json: inout JSONWriter) {
             secret.write(to: &json)
             json.member("VersionId", versionID.rawValue)
             if !stages.isEmpty { json.member("VersionStages", texts: stages) }
+            if isLoginKept { json.member("LoginKept", true) }
         }
     }
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
+        guard let rule = input.login, input.isForCurrent, let value = try input.value.value() else {
+            return try put(input, on: secret, call)
+        }
+        // The guard precedes the check of the token, so that a dry run can ask it with a request that stores nothing.
+        return try call.guarding(.new(value.bytes, id: input.token), by: rule, for: secret).flatMap {
+            call, replacement throws(APIError) in
+            var input = input
+            if let replacement { input.value.replace(with: replacement) }
+            return try put(input, on: secret, call).map { output in
+                var output = output
+                output.isLoginKept = replacement != nil
+                return output
+            }
+        }
+    }
+
+    private static func put(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
         let token = try requireToken(input.token)
         guard let value = try input.value.value() else { throw .noValue }
         let stages = input.stages.map { $0.map { StagingLabel($0) } }

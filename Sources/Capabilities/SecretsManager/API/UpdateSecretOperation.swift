@@ -1,4 +1,5 @@
 internal import API
+internal import AWSClient
 internal import Access
 internal import KMS
 internal import Keyring
@@ -16,8 +17,9 @@ enum UpdateSecretOperation: SecretOperation {
         let token: String?
         let description: String?
         let kmsKeyID: String?
-        let value: SecretValueInput
+        var value: SecretValueInput
         let type: String?
+        let login: LoginRule?
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
@@ -26,6 +28,7 @@ enum UpdateSecretOperation: SecretOperation {
             kmsKeyID = members.optional("KmsKeyId", Shapes.kmsKeyID)
             value = SecretValueInput(reading: &members)
             type = members.optional("Type", Shapes.type)
+            login = LoginRule(reading: &members)
         }
 
         fileprivate func command(_ secret: SecretReference, _ version: NewVersion?) -> Command {
@@ -44,6 +47,20 @@ enum UpdateSecretOperation: SecretOperation {
     }
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
+        CreateSecretOperation.Output
+    > {
+        guard let rule = input.login, let value = try input.value.value() else {
+            return try update(input, on: secret, call)
+        }
+        return try call.guarding(.new(value.bytes, id: input.token), by: rule, for: secret).flatMap {
+            call, replacement throws(APIError) in
+            var input = input
+            if let replacement { input.value.replace(with: replacement) }
+            return try update(input, on: secret, call)
+        }
+    }
+
+    private static func update(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
         CreateSecretOperation.Output
     > {
         let token = try requireToken(input.token)

@@ -39,6 +39,8 @@ extension APIClient {
     ) async throws(ClientFailure) -> SecretsAnswer {
         let name = HTTPSConnection.signingName(of: service)
         let isIdempotent = isIdempotent || Self.isAlwaysIdempotent(operation)
+        // Writes go only to a server that has passed the ``ClusterCheck``, so AWS never gets the member.
+        let loginRule = LoginRule.operations.contains(operation) ? loginRule : nil
         func send(by client: APIClient, headers: [(name: String, value: String)] = []) async throws(ClientFailure)
             -> SecretsAnswer
         {
@@ -46,8 +48,10 @@ extension APIClient {
                 connection, credentials async throws(ClientFailure) in
                 try await connection.post(
                     target: "\(service).\(operation)", service: name, headers: headers,
-                    body: HTTPSConnection.body(write), as: credentials,
-                    region: settings.region)
+                    body: HTTPSConnection.body { json in
+                        write(&json)
+                        json.member("Login", ifPresent: loginRule?.rawValue)
+                    }, as: credentials, region: settings.region)
             }
             return SecretsAnswer(response, to: operation, of: service)
         }

@@ -36,7 +36,7 @@ struct CopyProtections {
 
     private let source: APIClient
     private let target: APIClient
-    private let route: Route
+    let route: Route
     private let jobs: [SecretCopier.Job]
     /// The node's answers for the current batch, by the index of the job.
     private var answers: [Int: JSONValue] = [:]

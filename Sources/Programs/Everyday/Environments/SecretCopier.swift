@@ -66,7 +66,7 @@ struct SecretCopier {
         // Otherwise no existing value can change.
         guard job.targetMember != nil || (overwrites && !merges) else { return }
         do {
-            guard let target = try await readTarget(job.target), Self.reasonNotToWrite(target.metadata) == nil,
+            guard let target = try await readTarget(job.target), reasonNotToWrite(target.metadata) == nil,
                 let document = target.version.flatMap({ SecretDocument(value: $0.value) })
             else { return }
             let source = try await readSource(job)
@@ -114,6 +114,10 @@ struct SecretCopier {
             return [Entry(name: job.label, result: .refused, reason: error.reason)]
         } catch let error as CommandFailure {
             return [Entry(name: job.label, result: .refused, reason: error.description)]
+        } catch let error as LoginRefused {
+            return [
+                Entry(name: job.label, result: .refused, reason: "is kept. \(error.cause) If \(NewLoginOption.advice)")
+            ]
         }
     }
 
@@ -127,7 +131,7 @@ struct SecretCopier {
     }
 
     private func readTarget(_ id: String) async throws -> Target? {
-        let description = try await client.call("DescribeSecret") { $0.member("SecretId", id) }
+        let description = try await importer.describe(id)
         if description.code == SingleSecretClient.notFoundCode { return nil }
         guard description.status == 200, let metadata = description.json.map(SecretMetadata.init) else {
             throw InvalidValue("is refused by the cluster: \(description.refusal)")
@@ -185,9 +189,10 @@ struct SecretCopier {
                 let removed = SecretImporter.removedMembers(replacing: version.value, with: value)
                 if !removed.isEmpty { changes = "removes " + removed.joined(separator: ", ") }
             }
-            guard overwrites else { return [Self.keptEntry(job.label, of: target.metadata, changes: changes)] }
+            guard overwrites else { return [keptEntry(job.label, of: target.metadata, changes: changes)] }
         }
-        try Self.checkIsWritable(target.metadata)
+        try checkIsWritable(target.metadata)
+        try await checkLogin(in: value, for: target.metadata)
         let plan = try await checkProtection(job, into: target, value)
         try await importer.overwrite(target.metadata.arn, value: value)
         let result: ImportReport.Result = target.version == nil ? .completed : .overwritten
@@ -203,7 +208,7 @@ struct SecretCopier {
     ) async throws -> [Entry] {
         let metadata = target.metadata
         var entries: [Entry] = []
-        let (overwrites, merges) = (overwrites, merges)
+        let (overwrites, merges, copier) = (overwrites, merges, self)
         /// Reports one member, and returns its new value, or nil if it stays as it is.
         func merge(_ new: JSONValue, into old: JSONValue?, path: String) -> JSONValue? {
             let name = job.target + "#" + path
@@ -219,7 +224,7 @@ struct SecretCopier {
                     entry =
                         overwrites
                         ? Entry(name: name, result: .overwritten, reason: change.map { "it " + $0 })
-                        : Self.keptEntry(name, of: metadata, changes: change)
+                        : copier.keptEntry(name, of: metadata, changes: change)
                 }
             }
             entries.append(entry)
@@ -243,12 +248,12 @@ struct SecretCopier {
                 guard let value = merge(member.value, into: place.value(in: document), path: member.name) else {
                     return version.value.bytes
                 }
-                try Self.checkIsWritable(metadata)
+                try copier.checkIsWritable(metadata)
                 return try place.setting(value, in: document)
             }
             let changes = mergeAll(members, into: document.members, prefix: "")
             guard !changes.isEmpty else { return version.value.bytes }
-            try Self.checkIsWritable(metadata)
+            try copier.checkIsWritable(metadata)
             return document.setting(changes)
         }
         let value = FetchedSecretValue(isText: true, bytes: try merged(with: current))
@@ -256,6 +261,7 @@ struct SecretCopier {
         guard value != current.value else {
             return entries.isEmpty ? [Entry(name: job.label, result: .equal)] : entries
         }
+        try await checkLogin(in: value, for: metadata)
         let plan = try await checkProtection(job, into: target, value)
         if isDryRun {
             try await importer.overwrite(metadata.arn, value: value)
@@ -266,21 +272,30 @@ struct SecretCopier {
         return Self.annotated(entries, with: plan)
     }
 
-    private static func checkIsWritable(_ target: SecretMetadata) throws(InvalidValue) {
+    private func checkIsWritable(_ target: SecretMetadata) throws(InvalidValue) {
         if let reason = reasonNotToWrite(target) { throw InvalidValue(reason) }
     }
 
-    private static func reasonNotToWrite(_ target: SecretMetadata) -> String? {
-        if target.isReplica { return "is a replica, which only its primary can change" }
-        // A rotation that was turned off midway may have set its password already.
-        let isRotating = target.isRotationEnabled || target.pendingVersion != nil
-        return isRotating ? "is rotating, so a copy never changes it" : nil
+    /// Lets a dry run report the refusal that a write would get.
+    private func checkLogin(in value: FetchedSecretValue, for target: SecretMetadata) async throws {
+        guard isDryRun, target.hasOwnedLogin, let rule = client.loginRule else { return }
+        if let refusal = try await importer.loginRefusal(of: value, by: rule, target.arn) { throw refusal }
     }
 
-    private static func keptEntry(_ name: String, of target: SecretMetadata, changes: String? = nil) -> Entry {
-        Entry(
+    private func reasonNotToWrite(_ target: SecretMetadata) -> String? {
+        if target.isReplica { return "is a replica, which only its primary can change" }
+        // The cluster guards a login that it owns, but cannot tell what another function has changed.
+        guard client.loginRule != nil, !target.hasOwnedLogin else { return nil }
+        // A rotation that was turned off midway may have set its password already.
+        let isRotating = target.isRotationEnabled || target.pendingVersion != nil
+        return isRotating ? "is rotating, so a copy changes it only with --overwrite --new-login" : nil
+    }
+
+    private func keptEntry(_ name: String, of target: SecretMetadata, changes: String? = nil) -> Entry {
+        let limit = target.hasOwnedLogin && client.loginRule != nil ? ", unless that changes its rotating login" : ""
+        return Entry(
             name: name, result: .different,
-            reason: reasonNotToWrite(target) ?? "--overwrite \(changes ?? "replaces it")")
+            reason: reasonNotToWrite(target) ?? "--overwrite \(changes ?? "replaces it")\(limit)")
     }
 
     /// Describes what replacing a whole JSON secret does to its members, like "adds A; removes B".
@@ -323,8 +338,16 @@ struct SecretCopier {
         if !job.source.json.list("Tags").isEmpty, target?.metadata.json.list("Tags").isEmpty != false {
             plan.skipped.append("its tags")
         }
-        if job.source.isRotationEnabled { plan.skipped.append("its rotation, so the copy will become outdated") }
+        if job.source.isRotationEnabled, try await !isCopyNoticed(of: job.source) {
+            plan.skipped.append("its rotation, so the copy will become outdated")
+        }
         return plan
+    }
+
+    /// Whether the source's rotation finds the copy, and waits instead of ending its login.
+    private func isCopyNoticed(of source: SecretMetadata) async throws -> Bool {
+        guard protections.route == .oneIdentity else { return false }
+        return try await importer.describe(source.arn).json.map(SecretMetadata.init)?.hasOwnedLogin == true
     }
 
     /// Adds to the first written entry what the copy has got and what it lacks.

@@ -13,7 +13,7 @@ struct SecretCopy: AsyncParsableCommand {
         commandName: "copy", abstract: "Copy a secret, a member or a folder, also to another cluster.",
         discussion: """
             Creates what is missing, with its current value and description. Existing values change only with \
-            --overwrite, and those of rotating secrets never. After an interruption, run the same command again.
+            --overwrite, and a login or other value that rotates only with --new-login too. After an interruption, run the same command again.
 
             A new secret gets the Deny statements and the KMS key of its source, if you may set them. A secret is refused \
             if somebody would gain access because a Deny, an approval or a key stops applying. Policies and keys cannot \
@@ -50,6 +50,7 @@ struct SecretCopy: AsyncParsableCommand {
     @Flag(help: "Show what would happen, and write nothing.")
     var dryRun = false
 
+    @OptionGroup var login: NewLoginOption
     @OptionGroup var options: TwoClusterOptions
 
     func run() async throws {
@@ -58,6 +59,7 @@ struct SecretCopy: AsyncParsableCommand {
             var to: SecretLocation
             (from, to) = try options.locations(from: self.from, to: self.to, overwrites: overwrite)
             to.client.preparesWrites = true
+            to.client.loginRule = login.rule
             guard to.reference.source.stage == nil, to.reference.source.versionID == nil else {
                 throw CommandFailure("TO cannot name a version, since a copy becomes the current one")
             }

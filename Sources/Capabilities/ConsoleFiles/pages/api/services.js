@@ -7,7 +7,14 @@ import { queryRequest } from "./query.js";
 const jsonService = (service, prefix) => (action, members) => call(jsonRequest(service, prefix, action, members));
 
 /** Conclave's own members of AWS's operations, which keep a rotation working. */
-const ROTATION_SAFEGUARDS = { DeleteSecret: { KeepIfNeeded: true }, RestoreSecret: { ResumeRotation: true } };
+const ROTATION_SAFEGUARDS = {
+  DeleteSecret: { KeepIfNeeded: true },
+  DescribeSecret: { CheckLogin: true },
+  PutSecretValue: { Login: "same" },
+  RestoreSecret: { ResumeRotation: true },
+  UpdateSecret: { Login: "same" },
+  UpdateSecretVersionStage: { Login: "same" },
+};
 const secretsManager = jsonService("secretsmanager", "secretsmanager");
 
 export const secrets = (action, members) => secretsManager(action, { ...ROTATION_SAFEGUARDS[action], ...members });

@@ -3,9 +3,10 @@
 // A change has the secret's `name`, its description `secret` unless it is new, the stored value `base`, the new `value`,
 // and `edits`, their differences. `origins` maps the keys of copied parts to `{ label, secret, sources,
 // leftProduction }`. `conflicts` holds the keys of the parts that somebody else has also changed. protection.js adds
-// `protection` and `dropped`.
+// `protection` and `dropped`. `login` holds the members that the person has chosen after the node refused a login.
 
 import { secrets, unless } from "../api/services.js";
+import { hasOpaqueRotation, isLoginRefusal } from "../secrets/owned-login.js";
 import { pendingVersion } from "../secrets/value.js";
 import { requireProtection } from "./protection.js";
 import { differences, isSamePart, membersOf, partsOf, readValue, summaries, summarize, WHOLE, withParts } from "./values.js";
@@ -21,7 +22,7 @@ export const newChange = (name, secret, base) => ({ name, secret, base, value: b
 export const originOf = ({ origins }, key) => origins.get(origins.has(key) ? key : WHOLE);
 
 function refuseCopyOverRotation(change) {
-  if (!change.secret?.RotationEnabled || ![...change.edits].some(([key, { before }]) => before && originOf(change, key))) return;
+  if (!hasOpaqueRotation(change.secret) || ![...change.edits].some(([key, { before }]) => before && originOf(change, key))) return;
   throw new Error("This secret rotates, so a copied value would not match its database. Edit the value if you must change it.");
 }
 
@@ -59,7 +60,7 @@ export async function stage(changes, fresh, parts, origin) {
   if (!origin && isSamePart(value, change.value)) return;
   const origins = new Map([...keptOrigins(change, parts, origin), ...[...parts.keys()].map((key) => [key, origin])]);
   refuseCopyOverRotation({ ...change, origins, edits: differences(change.base, value) });
-  changes.set(change.name, Object.assign(change, { value, origins }));
+  changes.set(change.name, Object.assign(change, { value, origins, login: undefined }));
   await update(changes, change);
 }
 
@@ -121,12 +122,19 @@ async function create(change) {
  * moving a label does, so the value is written as a draft and then made current.
  */
 async function replace(change) {
-  const { secret: { ARN: SecretId }, base, value } = change;
+  const { secret: { ARN: SecretId }, base, value, login } = change;
+  // A draft that has got the current login is moved like any other.
+  const moveLogin = login?.Login ? {} : login;
   const move = (VersionStage, members) => secrets("UpdateSecretVersionStage", { SecretId, VersionStage, ...members });
-  const makeCurrent = (id) => unless("InvalidParameter", move("AWSCURRENT", { MoveToVersionId: id, RemoveFromVersionId: base?.version }));
+  const makeCurrent = (id) => unless("InvalidParameter", move("AWSCURRENT", { MoveToVersionId: id, RemoveFromVersionId: base?.version, ...moveLogin }));
   // This no-op detects a missing permission before a draft exists.
   if (base && !(await makeCurrent(base.version))) return false;
-  const { VersionId, VersionStages } = await secrets("PutSecretValue", { SecretId, VersionStages: [DRAFT_LABEL], ...valueMembers(value) });
+  const draft = await secrets("PutSecretValue", { SecretId, VersionStages: [DRAFT_LABEL], ...valueMembers(value), ...login }).catch(async (error) => {
+    // A rotation may have finished since, which is a conflict and not the person's mistake.
+    if (!isLoginRefusal(error) || (await makeCurrent(base.version))) throw error;
+  });
+  if (!draft) return false;
+  const { VersionId, VersionStages, LoginKept } = draft;
   try {
     // A secret's first version is current at once.
     if (!VersionStages.includes("AWSCURRENT") && !(await makeCurrent(VersionId))) return false;
@@ -134,7 +142,8 @@ async function replace(change) {
     // A leftover label is harmless, and the next edit moves it.
     await move(DRAFT_LABEL, { RemoveFromVersionId: VersionId }).catch(() => {});
   }
-  await noteStored(change, value, VersionId);
+  if (LoginKept) change.value = await readValue(change.secret);
+  await noteStored(change, LoginKept ? change.value : value, LoginKept ? change.value.version : VersionId);
   return true;
 }
 
@@ -148,7 +157,7 @@ async function store(change) {
     if (!change.edits.size) return;
     refuseCopyOverRotation(change);
     if (change.conflicts.size) throw new Error("The stored value is not the one that you started from. Reveal shows it as “Before”.");
-    if (pendingVersion(change.secret)) throw new Error("A rotation has not finished. Save when it has, or cancel it on the secret's Rotation tab.");
+    if (pendingVersion(change.secret) && !change.secret.HasOwnedLogin) throw new Error("A rotation has not finished. Save when it has, or cancel it on the secret's Rotation tab.");
     await requireProtection(change, true);
     if (await replace(change)) return;
   }

@@ -1,5 +1,6 @@
 // Stages copies of values from one environment to others. `board` is the page's state; board.js describes it.
 
+import { hasOpaqueRotation } from "../secrets/owned-login.js";
 import { say } from "../ui/actions.js";
 import { fill, h, notice } from "../ui/dom.js";
 import { checkbox, checkField, field, select } from "../ui/forms.js";
@@ -30,7 +31,9 @@ async function copyParts(board, entry, keys, from, to, onlyMissing) {
 
 /** Returns the columns to which the caller can copy the value of column `from`. */
 function targetsOf({ cells }, from) {
-  const isReplaceable = (cell) => hasValue(cell) && !cell.slot.secret?.RotationEnabled && !(cell.digest && cell.digest === cells[from].digest);
+  // Beside a login that the cluster guards, other members may be replaced.
+  const rotates = ({ key, slot }) => (key === WHOLE ? slot.secret?.RotationEnabled : hasOpaqueRotation(slot.secret));
+  const isReplaceable = (cell) => hasValue(cell) && !rotates(cell) && !(cell.digest && cell.digest === cells[from].digest);
   const accepts = (cell) => !cell.slot.whyReadOnly && (isAbsent(cell) || isReplaceable(cell));
   return hasValue(cells[from]) ? [...cells.keys()].filter((to) => to !== from && accepts(cells[to])) : [];
 }

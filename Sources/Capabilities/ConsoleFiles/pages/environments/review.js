@@ -2,6 +2,7 @@
 
 import { failureReason } from "../secrets/bulk.js";
 import { valueText } from "../secrets/list-value.js";
+import { hasOpaqueRotation, isLoginRefusal, KEEP_LOGIN, NEW_LOGIN } from "../secrets/owned-login.js";
 import { doubtChangedMember, doubtReplacement, newMemberCheck } from "../secrets/value-doubts.js";
 import { button, openDialog, say } from "../ui/actions.js";
 import { breakable, fill, h, notice } from "../ui/dom.js";
@@ -47,11 +48,12 @@ function productionNotice(changes) {
   return names.length > 0 && notice("warn", names.length > 1 ? "Values leave production." : "A value leaves production.", h("p", readers));
 }
 
+/** The cluster guards a login that it owns, and its copies. Of any other rotation it can only warn. */
 function warnings(change) {
   const sources = [...change.edits.keys()].map((key) => originOf(change, key)?.secret).filter(Boolean);
-  const rotating = sources.find((source) => source.RotationEnabled);
+  const rotating = sources.find(hasOpaqueRotation);
   return [
-    change.secret?.RotationEnabled && "This secret rotates. Saving changes no password in its database.",
+    hasOpaqueRotation(change.secret) && "This secret rotates. Saving changes no password in its database.",
     rotating && `${rotating.Name} rotates, and this copy will not follow it.`,
   ].filter(Boolean);
 }
@@ -108,8 +110,14 @@ export async function review(changes, onChange, note) {
       return draw();
     };
     const of = `for ${change.name}`;
-    const choices = [button("Use mine", keepMine, { of }), button("Keep theirs", () => discard(change, [...change.conflicts]), { of })];
-    return h(".notice.stack.bad", h("p", h("strong", "Not saved. "), failureReason(change.error)), change.conflicts.size > 0 && h(".row", choices));
+    const choose = (login) => () => {
+      Object.assign(change, { login, error: undefined });
+      return draw();
+    };
+    const conflictChoices = [button("Use mine", keepMine, { of }), button("Keep theirs", () => discard(change, [...change.conflicts]), { of })];
+    const loginChoices = [change.login !== KEEP_LOGIN && button("Keep the current login", choose(KEEP_LOGIN), { of }), button("The database has this login", choose(NEW_LOGIN), { of })];
+    const choices = change.conflicts.size > 0 ? conflictChoices : isLoginRefusal(change.error) && loginChoices;
+    return h(".notice.stack.bad", h("p", h("strong", "Not saved. "), failureReason(change.error)), choices && h(".row", choices));
   }
 
   const item = (change) =>
@@ -118,6 +126,7 @@ export async function review(changes, onChange, note) {
       !change.edits.has(WHOLE) && h("strong", breakable(change.name)),
       [...change.edits].sort(([, one], [, other]) => !one.before - !other.before).map(([key, edit]) => editLine(change, key, edit, discard)),
       warnings(change).map((text) => h("p.notice.warn", text)),
+      change.login && !change.error && h("small", change.login === KEEP_LOGIN ? "It keeps its current database login." : "It replaces the database login that rotates."),
       protectionNotes(change),
       change.error && failure(change),
     );

@@ -1,11 +1,13 @@
 // Reviews a change of an application's history, and takes it back.
 //
 // A value goes back as in `conclave secret rollback`: the label AWSCURRENT moves, and only from the version that the
-// user has seen. That needs no read of a value, and the audit trail tells it from an edit.
+// user has seen. That needs no read of a value, and the audit trail tells it from an edit. Only a login that rotates
+// stays, so the rest of such a value becomes a new version.
 
 import { secrets, unless } from "../api/services.js";
 import { isReplica } from "../secrets/badges.js";
 import { needs } from "../secrets/needs.js";
+import { KEPT_LOGIN_TEXT, rollBack } from "../secrets/owned-login.js";
 import { compareValues } from "../secrets/value-view.js";
 import { currentVersion, fetchValue, pendingVersion } from "../secrets/value.js";
 import { ask, button, tell } from "../ui/actions.js";
@@ -62,9 +64,11 @@ async function check(line, seen) {
       const reason = "This secret rotates, so a database may depend on it. Delete or restore it on its own page.";
       return { secret, reason, advice: link("Open the secret", "secrets", secret.Name) };
     }
-    const reason =
-      "This secret rotates, so an older value may no longer work: its database would keep the new password. Change it on its Rotation tab.";
-    return { secret, reason, advice: link("Open its Rotation tab", "secrets", secret.Name, "rotation") };
+    if (!secret.HasOwnedLogin) {
+      const reason =
+        "A function rotates this secret, and the cluster cannot tell whether an older value still works. Edit the current value instead.";
+      return { secret, reason, advice: link("Open the secret", "secrets", secret.Name) };
+    }
   }
   if (currentVersion(secret) !== seenVersion(line) || Boolean(secret.DeletedDate) !== Boolean(seen.DeletedDate)) {
     return { secret, reason: CHANGED, isStale: true };
@@ -112,15 +116,17 @@ function valueReview(line, secret, old) {
     h(
       "p",
       h("strong", secret.Name),
-      " gets back the whole value that was stored on ",
+      ` gets back the ${secret.HasOwnedLogin ? "" : "whole "}value that was stored on `,
       time(old.CreatedDate),
       author,
       ".",
     ),
     line.isBeforeGuessed &&
       notice("warn", "It is not certain that this value was in use before the change.", h("p", GUESS_ADVICE)),
-    secret.RotationLambdaARN &&
-      notice("warn", "This secret used to rotate.", h("p", "Its database may refuse the older password.")),
+    secret.HasOwnedLogin
+      ? h("p", KEPT_LOGIN_TEXT)
+      : secret.RotationLambdaARN &&
+        notice("warn", "This secret used to rotate.", h("p", "Its database may refuse the older password.")),
     h(".row", button("Compare values", compare, options), h("small", "Comparing counts as reading.")),
   ];
 }
@@ -151,13 +157,13 @@ export async function takeBack(listed, seen, describe, isWhole) {
       tell("This change cannot be taken back", h("p", state.reason), state.advice && h("p", state.advice)),
     );
 
-  const move = { VersionStage: "AWSCURRENT", MoveToVersionId: line.before, RemoveFromVersionId: seenVersion(line) };
-  const members = isMove ? move : operation === "DeleteSecret" && { RecoveryWindowInDays: RECOVERY_DAYS };
+  const members = operation === "DeleteSecret" && { RecoveryWindowInDays: RECOVERY_DAYS };
   async function change() {
     state = await check(line, seen);
     if (state.reason) throw new Error(state.reason);
     try {
-      await secrets(operation, { SecretId: seen.ARN, ...members });
+      if (isMove) await rollBack(seen.ARN, seenVersion(line), line.before);
+      else await secrets(operation, { SecretId: seen.ARN, ...members });
     } catch (error) {
       // After any other error, such as a lost answer, the call itself may have made the change.
       if (/** @type {{ code?: string }} */ (error).code !== "InvalidParameter") throw error;

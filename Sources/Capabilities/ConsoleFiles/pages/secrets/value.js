@@ -2,10 +2,10 @@
 
 import { ifAllowed, secrets, unless } from "../api/services.js";
 import { ask, button, copy } from "../ui/actions.js";
-import { h, notice } from "../ui/dom.js";
 import { address, card, quiet } from "../ui/layout.js";
 import { noteIfLacking } from "../ui/rights.js";
 import { needs } from "./needs.js";
+import { newLoginChoice } from "./owned-login.js";
 import { doubtReplacement } from "./value-doubts.js";
 import { base64Editor, valueEditor } from "./value-editor.js";
 import { valueView } from "./value-view.js";
@@ -36,12 +36,6 @@ export function pendingVersion(secret) {
   return Object.entries(secret?.VersionIdsToStages ?? {}).find(([, labels]) => isPending(labels))?.[0];
 }
 
-/** Warns before the current value of a rotating secret is replaced by hand. */
-export function rotationWarning() {
-  const risk = h("p", "If the database does not accept the password in this value, applications cannot log in.");
-  return notice("warn", "This secret is rotated, and the database's password does not change with it.", risk);
-}
-
 /** Returns the page that shows the result of the login check after a change by hand, if the secret rotates. */
 export const checkAddress = (secret) => secret.RotationEnabled && address("secrets", secret.Name, "rotation");
 
@@ -55,6 +49,7 @@ async function edit(secret) {
   // only for the same text.
   const tokens = [];
   let sent, warnedOf;
+  const newLogin = newLoginChoice();
 
   async function change(doubts) {
     const text = editor.read(doubts);
@@ -66,17 +61,18 @@ async function edit(secret) {
       throw new Error("The secret's value has changed since you began. Cancel, and edit the new value.");
     }
     const pending = pendingVersion(described);
-    if (pending && pending !== warnedOf) {
+    // A built-in database function continues with the saved settings.
+    if (pending && pending !== warnedOf && !described.HasOwnedLogin) {
       warnedOf = pending;
-      const risk = "A rotation has not finished, and the database may have its new password already. Saving abandons that rotation. Only a built-in database function continues, with the settings that you save.";
+      const risk = "A rotation has not finished, and the database may have its new password already. Saving abandons that rotation.";
       throw new Error(`${risk} Cancel and look at the Rotation tab, or save again to store this value.`);
     }
     if (text !== sent) tokens.push(crypto.randomUUID());
     sent = text;
-    await secrets("PutSecretValue", { SecretId: secret.ARN, ClientRequestToken: tokens.at(-1), ...value });
+    await newLogin.write((members) => secrets("PutSecretValue", { SecretId: secret.ARN, ClientRequestToken: tokens.at(-1), ...value, ...members }));
   }
 
   const hint = old ? "Saving makes a new version. The old one stays under Versions." : "What you enter becomes the whole value.";
-  const content = [quiet(hint), secret.RotationLambdaARN && rotationWarning(), editor.element];
+  const content = [quiet(hint), editor.element, newLogin.element];
   ask({ title: "Edit the value", content, change, done: "The new value is current.", next: () => checkAddress(secret) });
 }

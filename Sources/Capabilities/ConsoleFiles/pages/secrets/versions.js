@@ -5,12 +5,13 @@ import { all, secrets } from "../api/services.js";
 import { environmentOf, stageOf } from "../environments/stages.js";
 import { ask, button, changeButton } from "../ui/actions.js";
 import { callerName } from "../ui/callers.js";
-import { fill, h } from "../ui/dom.js";
+import { fill, h, notice } from "../ui/dom.js";
 import { badge, card, inPages, link, quiet, rowActions, table, time } from "../ui/layout.js";
 import { makerOf, trailProblem } from "./activity.js";
 import { needs } from "./needs.js";
+import { KEPT_LOGIN_TEXT, newLoginChoice, rollBack } from "./owned-login.js";
 import { compareValues } from "./value-view.js";
-import { checkAddress, currentVersion, fetchValue, rotationWarning } from "./value.js";
+import { checkAddress, currentVersion, fetchValue } from "./value.js";
 
 const PAGE_SIZE = 10;
 
@@ -30,10 +31,12 @@ function historyLink({ Name }) {
   return Name.includes("/") && stageOf(near) && link("History of the application", "environments", "history", { near });
 }
 
+const needsReview = (secret) => secret.HasOwnedLogin || secret.RotationLambdaARN;
+
 export async function versionsTab(secret) {
   const versions = await all(secrets, "ListSecretVersionIds", "Versions", { SecretId: secret.ARN, IncludeDeprecated: true });
   const mayMove = secret.isEditable && !(await missingRight(needs(secret, "UpdateSecretVersionStage")));
-  const about = mayMove && !secret.RotationLambdaARN && versions.length > 1 && quiet("“Make current” takes effect at once. It changes no password in a database.");
+  const about = mayMove && !needsReview(secret) && versions.length > 1 && quiet("“Make current” takes effect at once. It changes no password in a database.");
   return card("Versions", historyLink(secret), about, await inPages(versions.toReversed(), PAGE_SIZE, (some) => versionsTable(secret, some)));
 }
 
@@ -71,16 +74,22 @@ async function nameMakers(secret, cells) {
 function actions(secret, id) {
   const current = currentVersion(secret);
   if (id === current || secret.DeletedDate) return undefined;
-  const move = { SecretId: secret.ARN, VersionStage: "AWSCURRENT", MoveToVersionId: id, RemoveFromVersionId: current };
-  const makeCurrent = () => secrets("UpdateSecretVersionStage", move);
+  const makeCurrent = (members) => rollBack(secret.ARN, current, id, members);
   const [reading, moving] = [needs(secret, "GetSecretValue"), needs(secret, "UpdateSecretVersionStage")];
   const about = ["From ", h("code", id), " to the current version."];
   const compare = () => compareValues(() => fetchValue(secret, id), () => fetchValue(secret, current), about, reading);
   const [label, done, options] = ["Make current", "That version is current now.", { of: id, needs: moving }];
   const next = () => checkAddress(secret);
-  const confirm = () => ask({ title: "Make this version current?", content: [h("p", h("code", id)), rotationWarning()], label, tone: "bad", change: makeCurrent, done, next });
+  function confirm() {
+    const newLogin = newLoginChoice();
+    const risk = h("p", "The cluster cannot tell whether this version still works. If it does not, applications cannot log in.");
+    const effect = secret.HasOwnedLogin ? h("p", KEPT_LOGIN_TEXT) : notice("warn", "A function has rotated this secret.", risk);
+    const content = [h("p", h("code", id)), effect, newLogin.element];
+    const outcome = secret.HasOwnedLogin ? "That version's settings are current now." : done;
+    ask({ title: "Make this version current?", content, label, tone: "bad", change: () => newLogin.write(makeCurrent), done: outcome, next });
+  }
   return rowActions(
     current && button("Compare", compare, { of: id, needs: reading }),
-    secret.isEditable && (secret.RotationLambdaARN ? button(label, confirm, options) : changeButton(label, makeCurrent, done, options)),
+    secret.isEditable && (needsReview(secret) ? button(label, confirm, options) : changeButton(label, () => makeCurrent(), done, options)),
   );
 }

@@ -12,6 +12,7 @@ const ADVICE = {
   InternalServiceError: ["The node cannot tell whether this was done.", "Check whether the change was made before you retry."],
   NotRenewed: ["The cluster gives you no credentials now.", "Try again. Without a majority of the nodes, only an access key can sign in."],
   PolicyChanged: ["Somebody has changed this policy since you opened it.", "Nothing was saved. Copy your text, reload the page, and edit again."],
+  LoginChange: ["Nothing was saved, since this would replace a login that rotates.", "Saving changes no password in a database. Keep the current server, user and password."],
   Throttling: ["There are too many calls at once.", "Wait a moment, and try again."],
   DecryptionFailure: ["The value cannot be decrypted.", "Look at its key under Keys."],
   EncryptionFailure: ["The value cannot be encrypted.", "Look at its key under Keys."],

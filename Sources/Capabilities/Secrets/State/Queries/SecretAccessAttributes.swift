@@ -139,6 +139,21 @@ extension Transition {
     /// Returns the fingerprint that the mutation's permit must have.
     func permitFingerprint(of record: SecretRecord, in txn: borrowing WriteTransaction) throws -> Digest {
         if mutation.isRestoration { return Digest(revisionOf: record.reference, changedAt: record.changedAt) }
-        return try store.secrets.accessAttributes(of: record, in: txn).fingerprint
+        let fingerprint = try store.secrets.accessAttributes(of: record, in: txn).fingerprint
+        // A write that a ``ValueGuard`` has checked also requires the version that it was compared with.
+        guard mutation.level >= .v0_14, mutation.permit?.resourceFingerprint != fingerprint,
+            let current = record.version(labelled: .current)
+        else { return fingerprint }
+        return fingerprint.including(currentVersion: current.id)
+    }
+}
+
+extension Digest {
+    /// `apply` compares this hash, so its encoding must never change.
+    func including(currentVersion: VersionID) -> Digest {
+        var writer = HashingWriter()
+        withUnsafeBytes { writer.write(raw: $0.bytes) }
+        writer.write(currentVersion.rawValue)
+        return writer.hasher.finalize()
     }
 }
