@@ -10,9 +10,10 @@ enum RotationLimits {
             [
                 .seconds(RotationSchedule.hoursApartMin * 3_600, "Shortest interval of a rotation schedule"),
                 .seconds(RotationSchedule.daysApartMax * 86_400, "Longest interval of a rotation schedule"),
-                .count(ReadableSecrets.valuesMax, "Secrets in which a plan looks for copies of a password"),
-                .bytes(ReadableSecrets.byteCountMax, "Values in which a plan looks for copies"),
-                .count(ReadableSecrets.environmentsMax, "Other environments in which a plan looks for copies"),
+                .count(
+                    ReadableSecrets.namesMax, "Secrets of a folder among which a plan looks for a password's siblings"),
+                .count(CopySearchResult.listedCountMax, "Copies of a password that a plan names"),
+                .count(LoginUse.passwordCountMax, "A secret's newest passwords whose copies are found"),
                 .count(LoginSources.loginsMax, "Logins that are recognized in one JSON value"),
                 .bytes(DatabaseURL.byteCountMax, "A database URL that rotates"),
                 .count(FunctionCode.functionsMax, "Functions of an account"),

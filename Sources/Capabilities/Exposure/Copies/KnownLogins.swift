@@ -8,9 +8,6 @@ internal import ValueScanning
 
 /// The logins that one secret has, and has had. It compares passwords, not versions, since edits add versions too.
 struct KnownLogins {
-    /// How many of a secret's newest passwords a search looks for.
-    static let countMax = 20
-
     /// One search for each password, beginning with the current one.
     private(set) var searches: [PasswordCopies] = []
     private(set) var hasPassedCheck = false
@@ -25,7 +22,7 @@ struct KnownLogins {
             isPlanned || rotating.binding.map({ login.isAs($0.user) && login.isAt($0.server) }) != false
         else { return }
         func add(_ password: SecretBytes, _ age: PasswordCopy.Age) {
-            guard searches.count < Self.countMax, password.count > 0,
+            guard searches.count < LoginUse.passwordCountMax, password.count > 0,
                 !searches.contains(where: { $0.password.hasSameBytes(as: password) })
             else { return }
             searches.append(PasswordCopies(password: password, age: age, login: login, shape: shape, owner: whole.name))

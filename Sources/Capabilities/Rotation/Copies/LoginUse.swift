@@ -5,6 +5,9 @@ internal import State
 
 /// Who else uses the logins of one secret.
 package struct LoginUse: Sendable {
+    /// How many of a secret's newest passwords a search looks for.
+    package static let passwordCountMax = 20
+
     /// The certain ones first, and then by name.
     package var copies: [PasswordCopy] = []
     /// The login that the next rotation ends. Nil once a rotation has a pending password, since finishing it may be

@@ -37,10 +37,12 @@ package struct PasswordCopy: Hashable, Sendable, CustomStringConvertible {
 
 /// What a search for copies may tell one caller.
 struct CopySearchResult: Sendable {
-    /// Bounds the plan, its audit record, and the authorizations for one call.
+    /// Bounds the plan and its audit record.
     static let listedCountMax = 50
+    /// Bounds the work on the call's event loop.
+    static let authorizedCountMax = 500
 
-    /// The matches that the caller may read and has not ruled out with `--not-a-copy`, the certain ones first.
+    /// The matches that the caller may read and has not ruled out with `--not-a-copy`.
     var copies: [PasswordCopy] = []
     /// All matches, which only the node may see.
     var use = LoginUse()

@@ -10,7 +10,7 @@ internal import Secrets
 internal import State
 
 /// Says how a database login would rotate where it is, for `conclave secret rotate` and the console alike. Changes
-/// nothing, and returns no password. Every value that it looks at is authorized and audited as GetSecretValue.
+/// nothing, and returns no password. Every value that it reads for the caller, and every copy that it names, is authorized and audited as a read.
 enum PlanRotation: Operation {
     static let name = "PlanRotation"
     static let cost = CostClass.query
@@ -34,7 +34,8 @@ enum PlanRotation: Operation {
         /// Other addresses of the login's database, such as a pooler's.
         let sameDatabase: [String]
         let passwordSettings: [String: String]
-        let allowsCopies: Bool
+        /// Secrets, parameters and members that have the password, but are not this login.
+        let notCopies: [String]
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
@@ -53,14 +54,20 @@ enum PlanRotation: Operation {
             let settings = StringMapShape(
                 key: StringShape(oneOf: PresentFunction.settingNames), value: StringShape(0...256))
             passwordSettings = members.optional("PasswordSettings", settings) ?? [:]
-            allowsCopies = members.flag("AllowCopies")
+            let names = StringListShape(count: 0...CopySearchResult.listedCountMax, element: StringShape(1...2_048))
+            // The function's variable has one name on each line.
+            notCopies = (members.optional("NotCopies", names) ?? []).flatMap {
+                $0.split(separator: "\n").map(String.init)
+            }
         }
 
         /// Whether the caller says something about the login itself, rather than about how it rotates.
         var describesLogin: Bool {
             member != nil || host != nil || user != nil || engine != nil || !sameDatabase.isEmpty
         }
-        var hasOptions: Bool { describesLogin || administrator != nil || tls != nil || !passwordSettings.isEmpty }
+        var hasOptions: Bool {
+            describesLogin || administrator != nil || tls != nil || !passwordSettings.isEmpty || !notCopies.isEmpty
+        }
     }
 
     struct Output: OutputStructure {
@@ -102,8 +109,12 @@ enum PlanRotation: Operation {
             arn, value: value.bytes, input, situation: try situation.requireWritable(),
             hasRunner: !runners.sightings.isEmpty || !runners.isComplete, secrets: secrets)
         let plan = try await planner.plan()
-        if input.isForced, plan.status == .unchanged, !plan.copies.isEmpty {
-            let detail = "forced; ends=" + plan.copies.joined(separator: ",")
+        if input.isForced, plan.status == .unchanged, plan.copies.count + plan.unreadableCopyCount > 0 {
+            let detail =
+                "forced; ends="
+                + plan.copySearch.use.dependantsOfManualRotation.prefix(CopySearchResult.listedCountMax).map(
+                    \.description
+                ).joined(separator: ",")
             try await call.eventLoop.submit { call.state.audit?.add { $0.add(.detail, detail) } }.get()
         }
         return plan

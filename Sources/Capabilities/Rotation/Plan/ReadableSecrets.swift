@@ -7,16 +7,13 @@ internal import State
 
 /// The secrets that one caller may read. It omits the others silently, as a search does, and reads none twice.
 struct ReadableSecrets {
-    /// Keeps the call's audit record, which lists every value, within its size limit.
-    static let valuesMax = 400
-    static let byteCountMax = 1 << 20
-    /// More folders than this at one level are taken for applications, unless that is the top level.
-    static let environmentsMax = 20
+    /// How many names of a folder are searched for a bare password's siblings. It also keeps the call's audit record,
+    /// which lists every value, within its size limit.
+    static let namesMax = 400
 
     private let call: Call
     private var values: [String: SecretBytes?] = [:]
-    private var byteCount = 0
-    /// Whether a listing, or the reading, has stopped at its limit.
+    /// Whether a listing has stopped at its limit.
     private(set) var isTruncated = false
 
     init(_ call: Call) { self.call = call }
@@ -32,7 +29,6 @@ struct ReadableSecrets {
             try $0.services.authorizer.value(ofSecret: id, VersionSelector(label: .current), $0)
         }
         if value.stored.arn.account == call.account { values[value.stored.arn.name.rawValue] = value.bytes }
-        byteCount += value.bytes.count
         return value
     }
 
@@ -54,13 +50,7 @@ struct ReadableSecrets {
     }
 
     mutating func values(of names: [String]) async throws -> NamedValues {
-        for name in names where values[name] == nil {
-            if values.count < Self.valuesMax, byteCount < Self.byteCountMax {
-                values[name] = .some(try await find(name)?.bytes)
-            } else {
-                isTruncated = true
-            }
-        }
+        for name in names where values[name] == nil { values[name] = .some(try await find(name)?.bytes) }
         return NamedValues(names.compactMap { name in values[name]?.map { (name, $0) } })
     }
 
@@ -68,35 +58,11 @@ struct ReadableSecrets {
     mutating func namesInFolder(of name: String) async throws -> [String] {
         var query = NameQuery(account: call.account, prefix: name.folder, text: "")
         query.folderGrouping = .folders
-        let page = try await search(query)
-        if page.hasMore { isTruncated = true }
-        return page.names
-    }
-
-    /// Returns the names that differ from `name` in one folder, as `dev/shop/URL` does from `prod/shop/URL`.
-    mutating func namesakes(of name: String) async throws -> [String] {
-        let segments = name.split(separator: "/", omittingEmptySubsequences: false)
-        var namesakes: [String] = []
-        for depth in segments.indices.dropLast().prefix(4) {
-            let prefix = segments[..<depth].map { $0 + "/" }.joined()
-            let suffix = segments[(depth + 1)...].map { "/" + $0 }.joined()
-            let page = try await search(NameQuery(account: call.account, prefix: prefix, text: suffix))
-            let names = page.names.filter {
-                $0 != name && $0.hasSuffix(suffix) && !$0.dropFirst(prefix.count).dropLast(suffix.count).contains("/")
-            }
-            let isComplete = !page.hasMore && names.count <= Self.environmentsMax
-            if isComplete || depth == 0 { namesakes += names.prefix(Self.environmentsMax) }
-            if !isComplete, depth == 0 { isTruncated = true }
-        }
-        return namesakes
-    }
-
-    private func search(_ query: NameQuery) async throws -> (names: [String], hasMore: Bool) {
-        var query = query
-        query.limit = Self.valuesMax
+        query.limit = Self.namesMax
         let scan = NameScan(query, in: SecretNameIndex(includesScheduled: false), from: [], through: call.items)
         let page = try await perform { try $0.searchSecrets(scan, of: nil) }
-        return (page.records.map(\.name.rawValue), page.nextCursor != nil)
+        if page.nextCursor != nil { isTruncated = true }
+        return page.records.map(\.name.rawValue)
     }
 }
 

@@ -32,9 +32,11 @@ extension RotationPlan.Login {
             notes.append(
                 "\(administrator) is below \(name.folder), so an application with a grant on that folder can read it.")
         }
-        notes.append(
-            "The search for copies of the password covered what you may read in this folder, and under this name in "
-                + "other environments." + (isTruncated ? " It stopped at its limit, so there may be more." : ""))
+        if isTruncated {
+            notes.append(
+                "Only the folder's first \(ReadableSecrets.namesMax) secrets were searched for the host, the port and the user."
+            )
+        }
         return notes
     }
 

@@ -52,7 +52,12 @@ struct RotationPlan: OutputStructure {
     var status = Status.refused
     var refusal: LoginRefusal?
     var login: Login?
+    /// The copies that stop the set-up, or that the rotation of an unchanged one would end.
     var copies: [String] = []
+    /// Further such copies, which the caller may not read or the list has no room for.
+    var unreadableCopyCount = 0
+    /// Values that have the password, without a sign that they are this login.
+    var possibleCopies: [String] = []
     var copySearch = CopySearchResult()
     var followers = PlannedFollowers()
     /// Sentences that name no flag and no field.
@@ -78,6 +83,8 @@ struct RotationPlan: OutputStructure {
         }
         if let login { json.object("Login") { write(login, to: &$0) } }
         json.array("Copies", copies) { $0.string($1.printable) }
+        if unreadableCopyCount > 0 { json.member("UnreadableCopies", Int64(unreadableCopyCount)) }
+        json.array("PossibleCopies", possibleCopies) { $0.string($1.printable) }
         json.array("Notes", notes) { $0.string($1.printable) }
         json.member("HasRunner", hasRunner)
         if let binding { json.object("Binding", binding.write) }

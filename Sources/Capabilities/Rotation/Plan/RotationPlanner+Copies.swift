@@ -1,30 +1,97 @@
-internal import Crypto
+internal import API
 internal import RotationClient
-internal import ValueScanning
+internal import Secrets
+internal import State
 
 extension RotationPlanner {
-    /// Compares the secret's other members, its folder, and its namesakes on the same server.
-    mutating func findCopies(of login: DatabaseLogin, _ shape: inout LoginShape) async throws {
-        let members = try shape.staleMembers(of: value)
-        // A plain JSON login keeps a function without variables.
-        if !shape.variables.isEmpty {
-            shape.sources.ignored += members.map { String($0.prefix { $0 != "#" }) }.filter { !$0.contains(",") }
+    /// Searches the account, with the names that the caller or an earlier set-up has ruled out.
+    mutating func findCopies(_ shape: inout LoginShape) async throws {
+        if !situation.keepsFunction {
+            shape.notCopies = Set((present?.shape?.notCopies ?? []) + input.notCopies).sorted()
+        } else if !Set(input.notCopies).isSubset(of: shape.notCopies) {
+            throw LoginRefusal(
+                .rights,
+                "A function that you name cannot remember that something is no copy. Leave the function out, or add the "
+                    + "names to its variable LOGIN_NOT_COPIES, one on each line.")
         }
-        let folder = try await secrets.values(of: try await secrets.namesInFolder(of: name))
-        var copies = PasswordCopies(of: login).names(in: folder).filter { $0 != name && !$0.hasPrefix(name + "#") }
-        let servers = [login.server, shape.writtenServer.flatMap(LoginServer.init)].compactMap { $0 }
-        for namesake in try await secrets.namesakes(of: name) {
-            var values = try await secrets.values(of: [namesake])
-            if shape.form == .password, values[namesake]?.trimmed.hasSameBytes(as: value.trimmed) == true {
-                let names = try await secrets.namesInFolder(of: namesake).filter {
-                    LoginSources.mayBeSibling($0, ofPassword: namesake)
+        result.copySearch = try await secrets.searchCopies(of: result.arn.secretKey, planned: shape)
+    }
+
+    /// Refuses a set-up while a copy would stop working. An unchanged one only lists its copies, so that the caller can
+    /// go on after a leak, unless nothing shows which of two rotations owns the login.
+    func refuseCopies(isUnchanged: Bool) throws(LoginRefusal) {
+        let copies = told(isUnchanged ? dependants : unfollowedCopies)
+        if let rival = copies.first(where: \.rotates), !isUnchanged || situation.canBind && situation.boundLogin == nil
+        {
+            let name = result.copySearch.copies.contains(rival) ? rival.name : "Another secret"
+            throw LoginRefusal(.copies, "\(name) has this login and rotates too, so each would lock the other out.")
+        }
+        guard isUnchanged || copies.isEmpty else {
+            throw LoginRefusal(.copies, "The login has copies, which a rotation would lock out.")
+        }
+    }
+
+    /// Adds what the caller may learn of the search to the finished plan.
+    mutating func reportCopies() async throws {
+        if result.status == .unchanged, result.login == nil, present?.kind?.takesLoginShape == true {
+            result.copySearch = try await secrets.searchCopies(of: result.arn.secretKey, planned: nil)
+        }
+        guard result.status != .refused || result.refusal?.code == .copies else { return }
+        let (readable, use) = (result.copySearch.copies, result.copySearch.use)
+        let blocking = told(result.status == .unchanged ? dependants : unfollowedCopies)
+        result.copies = readable.filter(Set(blocking).contains).map(\.description)
+        result.unreadableCopyCount = blocking.count - result.copies.count
+        result.possibleCopies = readable.filter { !$0.isCertain }.map(\.description)
+        let others = readable.filter { $0.isCertain && !isFollower($0) && !result.copies.contains($0.description) }
+        for (isEnded, text) in [
+            (false, "A later rotation will wait for these copies"), (true, "These copies have a login that has ended"),
+        ] {
+            let names = others.filter { ($0.age == .ended) == isEnded }.map(\.description)
+            if !names.isEmpty { result.notes.append("\(text): \(names.joined(separator: ", ")).") }
+        }
+        guard result.status == .ready else { return }
+        result.notes.append(
+            "The search for copies covers this account's secrets and parameters in this region, and no file or other system."
+                + (use.unsearchedCount == 0 ? "" : " The node could not decrypt \(use.unsearchedCount) of them."))
+    }
+
+    private var dependants: [PasswordCopy] {
+        result.copySearch.use.dependantsOfManualRotation.filter { !isFollower($0) }
+    }
+
+    /// The copies that any rotation of the planned set-up would end. None stops the repair of an unfinished rotation.
+    private var unfollowedCopies: [PasswordCopy] {
+        guard !situation.hasPendingPassword else { return [] }
+        return result.copySearch.use.copies.filter { $0.isCertain && $0.age != .ended && !isFollower($0) }
+    }
+
+    private func isFollower(_ copy: PasswordCopy) -> Bool {
+        result.followers.live.contains { $0.name == copy.name } || result.followers.unreadable.contains(copy.name)
+    }
+
+    /// Leaves out the copies whose existence the caller must not learn.
+    private func told(_ copies: [PasswordCopy]) -> [PasswordCopy] {
+        result.copySearch.use.hasPassedCheck ? copies : copies.filter(Set(result.copySearch.copies).contains)
+    }
+}
+
+extension ReadableSecrets {
+    /// Searches as the node, and then authorizes and audits only the matches.
+    fileprivate func searchCopies(of secret: SecretKey, planned: LoginShape?) async throws -> CopySearchResult {
+        try await perform { call in
+            guard let source = call.services.state.loginUses else { return .now(CopySearchResult()) }
+            return try call.readOffloaded { _ in try source.use(of: secret, planned: planned) }.flatMap { use in
+                var result = CopySearchResult(use: use)
+                var isReadable: [String: Bool] = [:]
+                for copy in use.copies.filter(\.canFollow) + use.copies.filter({ !$0.canFollow })
+                where result.copies.count < CopySearchResult.listedCountMax
+                    && isReadable.count < CopySearchResult.authorizedCountMax
+                {
+                    isReadable[copy.arn] = isReadable[copy.arn] ?? source.authorizeRead(of: copy, call)
+                    if isReadable[copy.arn] == true { result.copies.append(copy) }
                 }
-                values = try await secrets.values(of: [namesake] + names)
-            }
-            copies += PasswordCopies(of: login, onlyAt: servers).names(in: values).filter {
-                $0 == namesake || $0.hasPrefix(namesake + "#")
+                return .now(result)
             }
         }
-        result.copies = members.map { "\(name)#\($0)" } + copies
     }
 }

@@ -36,7 +36,7 @@ extension RotationPlanner {
         if !situation.keepsFunction { shape.followers = present }
         let mayChange = !situation.keepsFunction && !input.isForced
         var candidates: [LoginFollowers.Secret] = []
-        for copy in result.copySearch.copies where mayChange && copy.canFollow {
+        for copy in result.copySearch.copies where mayChange && copy.canFollow && copy.age != .ended {
             let address = SecretName(copy.name).map {
                 SecretAddress(key: SecretKey(account: result.arn.account, name: $0))
             }

@@ -26,6 +26,11 @@ extension RotationPlanner {
         do { return try await keepOrDetectShape()?.read(value) } catch is LoginRefusal { return nil }
     }
 
+    private func hasNewURL(_ shape: LoginShape) -> Bool {
+        guard let members = NamedValues(membersOf: value), let login = try? shape.read(value) else { return false }
+        return !shape.newURLs(in: members, of: login).isEmpty
+    }
+
     /// Keeps the earlier shape while it fits, so that a confirmed login never depends on how names are guessed.
     private mutating func keepOrDetectShape() async throws -> LoginShape? {
         var siblings = NamedValues([])
@@ -37,12 +42,12 @@ extension RotationPlanner {
         }
         let detected = Result { () throws(LoginRefusal) in try detection.shape(siblings: siblings) }
         if let shape = earlier, !input.describesLogin, (try? shape.check(value, siblings: siblings)) != nil {
-            // A new sibling such as DB_PORT, or a new URL beside a plain JSON login, passes the check.
+            // A new sibling such as DB_PORT, or a new member that is a URL, passes the check.
             let found = (try? detected.get()) ?? shape
             let isExtended =
                 shape.form == .password
                 ? !Set(found.siblings).isSubset(of: shape.siblings) : shape.variables.isEmpty && found != shape
-            if !isExtended { return shape }
+            if !isExtended, input.isForced || !hasNewURL(shape) { return shape }
         }
         var shape = try detected.get()
         if shape?.form != .password { shape?.tls = earlier?.tls }

@@ -38,6 +38,7 @@ struct RotationPlanner {
 
     mutating func plan() async throws -> RotationPlan {
         do { result.status = try await decide() } catch let refusal as LoginRefusal { result.refusal = refusal }
+        try await reportCopies()
         return result
     }
 
@@ -62,25 +63,24 @@ struct RotationPlanner {
             shape: shape, login: login, administrator: shape.administrator ?? masterARN(of: login))
         let administrator = try await findAdministrator(for: login, of: &shape)
         let kind = kind(for: engine, hasAdministrator: administrator != nil)
-        try confirmPlaces(of: &shape, hasAdministrator: administrator != nil, leftAlone: [])
+        try confirmPlaces(of: &shape, hasAdministrator: administrator != nil, leftAlone: input.notCopies)
         login = try shape.read(value)
         try compareWithConfirmedLogin(login, shape, kind)
         let planned = RotationPlan.Login(shape: shape, login: login, administrator: administrator)
         result.login = planned
         let settings = (present?.settings ?? [:]).merging(input.passwordSettings) { $1 }.filter { !$0.value.isEmpty }
-        try await findCopies(of: login, &shape)
+        try await findCopies(&shape)
         try await findFollowers(of: planned, &shape)
         let keepsFunction =
-            try situation.keepsFunction
+            situation.keepsFunction
             || present?.isUsable == true && present?.kind == kind && present?.shape == shape
-                && present?.settings == settings && (shape.variables.isEmpty || shape.staleMembers(of: value).isEmpty)
-        if keepsFunction, !situation.isSwitching, result.formerLogin == nil { return .unchanged }
+                && present?.settings == settings
+        let isUnchanged = keepsFunction && !situation.isSwitching && result.formerLogin == nil
+        try refuseCopies(isUnchanged: isUnchanged)
+        if isUnchanged { return .unchanged }
         result.notes = planned.notes(for: name, isTruncated: secrets.isTruncated)
         if let present, present.kind?.takesLoginShape != true {
             result.notes.append("This replaces the function \(present.name).")
-        }
-        guard result.copies.isEmpty || input.allowsCopies else {
-            throw LoginRefusal(.copies, "The password has copies, which a rotation would leave stale.")
         }
         if keepsFunction { return .ready }
         try await authorizeFollowers(&shape)

@@ -32,16 +32,20 @@ struct LoginOptions: ParsableArguments {
     @Option(help: "The kind of server, if nothing else shows it.")
     var engine: LoginEngine?
 
-    @Flag(help: "Rotate although other secrets or members have the password, and go stale.")
-    var allowCopies = false
+    @Option(
+        help: .init(
+            "A secret, SECRET#MEMBER or ssm:PARAMETER that has the same password, but is not this login. Repeatable.",
+            valueName: "name"), completion: .secretName)
+    var notACopy: [String] = []
 
     var isGiven: Bool {
         admin != nil || tls != nil || host != nil || user != nil || engine != nil || !sameDatabase.isEmpty
+            || !notACopy.isEmpty
     }
 
     func validate() throws {
         for (flag, text) in [("--admin", admin), ("--host", host), ("--user", user)]
-            + sameDatabase.map({ ("--same-database", $0) })
+            + sameDatabase.map({ ("--same-database", $0) }) + notACopy.map({ ("--not-a-copy", $0) })
         {
             guard text?.isEmpty != true else { throw ValidationError("\(flag) is empty") }
             // The message must not repeat a URL, which has a password.
@@ -60,6 +64,7 @@ struct LoginOptions: ParsableArguments {
         json.member("Tls", ifPresent: tls?.rawValue)
         json.member("Host", ifPresent: host)
         if !sameDatabase.isEmpty { json.array("SameDatabase", sameDatabase) { $0.string($1) } }
+        if !notACopy.isEmpty { json.array("NotCopies", notACopy) { $0.string($1) } }
         json.member("User", ifPresent: user)
         json.member("Engine", ifPresent: engine?.rawValue)
     }

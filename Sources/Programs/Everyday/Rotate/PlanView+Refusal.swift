@@ -40,21 +40,12 @@ extension PlanView {
             case .administrator where !isSeparate: nil
             case .administrator:
                 "Leave --admin out, or \(singleSecretAdvice)"
-            case .copies:
-                "  \(copies.joined(separator: "\n  "))\nIf no program uses a copy, delete it or add --allow-copies. Otherwise give it "
-                    + "a database user of its own"
-                    + (canMergeCopies ? ", or \(singleSecretAdvice)" : ".")
+            case .copies: copiesRemedy
             case .unfinished:
                 "Finish it with 'conclave secret rotate \(name)\(ConnectionFlags().suffix)', or end it with 'conclave rotation abandon \(name)\(ConnectionFlags().suffix)'."
             case .owner, .rights, nil: nil
             }
         return [refusal?["Message"]?.text?.asOneLine, remedy].compactMap { $0 }.joined(separator: "\n")
-    }
-
-    /// Whether one JSON secret could replace the login and its copies. A copy in another environment would stay behind.
-    private var canMergeCopies: Bool {
-        let folder = name.lastIndex(of: "/").map { String(name[...$0]) } ?? ""
-        return json["Login"]?["Shape"]?.text != "members" && copies.allSatisfy { $0.hasPrefix(folder) }
     }
 
     /// Starts from the stored values, since the imported file may have a password that has rotated since.

@@ -18,7 +18,6 @@ struct PlanView {
     var status: String { json["Status"]?.text ?? "" }
     var isRefused: Bool { status == "refused" }
     var isJSONLogin: Bool { json["Login"]?["Shape"]?.text == LoginShape.Form.json.rawValue }
-    var copies: [String] { texts("Copies", in: json) }
     var replacedFunction: String? { json["ReplacedFunction"]?.text }
     var hasRunner: Bool { isSet("HasRunner", in: json) }
     /// Nil if the cluster cannot store a binding yet.
@@ -72,7 +71,7 @@ struct PlanView {
             ("Before", json["FormerLogin"].map { [Self.server(of: $0), "user \(Self.user(of: $0))"] } ?? []),
             ("Changes", ["\(changed) in \(texts("Changes", in: login).joined(separator: ", "))"]),
             ("Logins", outage(of: login)),
-            ("Stale", copies),
+            ("Copies", copiesRow),
         ]
     }
 

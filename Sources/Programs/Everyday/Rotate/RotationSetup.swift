@@ -80,7 +80,7 @@ struct RotationSetup {
         switch plan.status {
         case "unchanged":
             if confirmation.isDryRun, let text = plan.text { FileHandles.printToStandardError(text) }
-            try refuseToEnd(plan.copies, unreadableCount: Self.count(plan.json["UnreadableCopies"]))
+            try refuseToEnd(plan.copies, unreadableCount: plan.unreadableCopyCount)
             return named
         case "noLogin":
             guard presentFunction == nil || hasOptions else { return nil }
@@ -128,7 +128,7 @@ struct RotationSetup {
         return Self.count(try answer.successBody()["CopyCount"])
     }
 
-    private static func count(_ json: JSONValue?) -> Int { json?.integer(in: 0...1_000_000_000).map { Int($0) } ?? 0 }
+    static func count(_ json: JSONValue?) -> Int { json?.integer(in: 0...1_000_000_000).map { Int($0) } ?? 0 }
 
     private func requirePlan(function: String? = nil) async throws -> PlanView {
         var secondsLeft = Self.runnerWaitSeconds
@@ -139,7 +139,6 @@ struct RotationSetup {
                 json.member("Force", isForced)
                 json.member("Member", ifPresent: member)
                 options.write(to: &json)
-                json.member("AllowCopies", options.allowCopies)
             }
             let plan = PlanView(json: try answer.successBody())
             guard plan.status == "ready", !plan.hasRunner, !confirmation.isDryRun, secondsLeft > 0 else { return plan }
@@ -149,14 +148,13 @@ struct RotationSetup {
     }
 
     private func refuseToEnd(_ copies: [String], unreadableCount: Int) throws {
-        let hidden = unreadableCount == 0 ? [] : ["\(unreadableCount.counted("secret")) that you cannot see"]
-        let list = (copies + hidden).map { "\n  " + $0 }.joined()
+        let list = PlanView.list(of: copies, unreadableCount: unreadableCount)
         guard !list.isEmpty else { return }
         guard isForced else {
             throw CommandFailure(
                 "\(metadata.name) is not rotated, since these copies of its login would stop working:\(list)\n"
-                    + "Give each a database user of its own, delete it, or rule it out with --not-a-copy NAME. After a "
-                    + "leak, --force rotates at once.")
+                    + PlanView.advice(on: copies, unreadableCount: unreadableCount)
+                    + "\nAfter a leak, --force rotates at once.")
         }
         FileHandles.printToStandardError("These copies of the login do not get the new password:\(list)")
     }

@@ -27,6 +27,7 @@ import { secretField } from "./secret-field.js";
  * @property {Login} [FormerLogin] The confirmed login, if the planned one differs from it.
  * @property {number} [UnreadableCopies]
  * @property {string[]} [Copies]
+ * @property {string[]} [PossibleCopies]
  * @property {string[]} [Notes]
  * @property {{ Kind: string, Variables: Record<string, string> }} [Function]
  */
@@ -91,24 +92,27 @@ function outageNotice({ LoginsCanFail }) {
   return notice(tone, title, h("p", text, restart, h("code", "conclave run --restart"), "."));
 }
 
-/** @param {string[]} copies */
-function copiesNotice(copies) {
-  const advice =
-    "Give each copy a database user of its own. A copy in the same folder can instead share one JSON secret with the login.";
-  return notice("warn", "Copies of the password would stop working.", h("p", copies.join(", ")), h("p", advice));
+/** @param {Plan} plan */
+function copiesNotice({ Refusal, Copies = [], UnreadableCopies }) {
+  const names = [...Copies, UnreadableCopies && `${UnreadableCopies} that you cannot see`].filter(Boolean);
+  const advice = "Give each copy its own database user, or delete it and let its application read this secret.";
+  const texts = [Refusal?.Message, names.join(", "), advice].filter(Boolean);
+  return notice("warn", "Copies of the login would stop working.", ...texts.map((text) => h("p", text)));
 }
 
 /** @param {Plan} plan */
-export function planView({ Status, Refusal, Login, FormerLogin, Copies = [], Notes = [] }) {
+export function planView(plan) {
+  const { Status, Refusal, Login, FormerLogin, PossibleCopies = [], Notes = [] } = plan;
   const title =
     Refusal?.Code !== "copies" && Refusal && (REFUSAL_TITLES[Refusal.Code] ?? "The plan needs your answer.");
   return [
     title && notice("warn", title, h("p", Refusal.Message), Refusal.Code === "form" && h("p", MAPPING_ADVICE)),
-    Copies.length > 0 && copiesNotice(Copies),
+    (endsCopies(plan) || Refusal?.Code === "copies") && copiesNotice(plan),
     FormerLogin && formerLoginNotice(FormerLogin),
     Login && [loginFacts(Login), !Refusal && outageNotice(Login)],
     Status === "unchanged" && !Login && h("p", "The secret gets its new values in the same way as before."),
     Status === "noLogin" && h("p", "The value is not an application's database login. Choose how it gets new values."),
+    PossibleCopies.length > 0 && h("small", `These have the same password, and stay as they are: ${PossibleCopies.join(", ")}.`),
     Notes.map((note) => h("small", note)),
   ];
 }
@@ -118,7 +122,7 @@ export function planQuestions() {
   const [member, engine, tls] = [{}, { "": "Choose…", ...ENGINES }, { "": "As planned", ...TLS_MODES }].map(
     (options) => /** @type {HTMLSelectElement} */ (select(options)),
   );
-  const [host, user, allowsCopies] = /** @type {HTMLInputElement[]} */ ([input({}), input({}), checkbox({})]);
+  const [host, user, notCopies] = /** @type {HTMLInputElement[]} */ ([input({}), input({}), input({})]);
   /** @type {Map<string, HTMLInputElement>} */
   const addresses = new Map();
   const administratorHint = h("span");
@@ -134,7 +138,7 @@ export function planQuestions() {
     address: h(".stack"),
     user: field("User", user, undefined),
     tls: field("TLS", tls, "For the rotation's own connection. Without TLS, the network can read the passwords."),
-    copies: checkField("Rotate although the copies stop working", allowsCopies),
+    copies: field("Not a copy", notCopies, "Names that have the same password, but are other logins. Separate them with commas."),
     administrator: administrator.element,
   };
   for (const each of Object.values(fields)) each.hidden = true;
@@ -153,10 +157,12 @@ export function planQuestions() {
   }
 
   /** @param {Plan} plan */
-  function showFor({ Status, Refusal, Login }) {
+  function showFor({ Status, Refusal, Login, Copies }) {
+    if (Copies?.length) fields.copies.hidden = false;
     // Only an answer makes the cluster plan a secret that another kind of function rotates.
     if (Status === "unchanged" && !Login) fields.engine.hidden = false;
     if (Refusal && Object.hasOwn(fields, Refusal.Code)) fields[Refusal.Code].hidden = false;
+    if (["address", "value"].includes(Refusal?.Code ?? "") && Refusal?.Members) fields.copies.hidden = false;
     if (Refusal?.Code === "address") Refusal.Members?.forEach(askAboutAddress);
     if (Refusal?.Code === "member" && Refusal.Members) {
       const options = Refusal.Members.map((name) =>
@@ -187,7 +193,7 @@ export function planQuestions() {
     SameDatabase: confirmedAddresses(),
     User: user.value.trim() || undefined,
     Tls: tls.value || undefined,
-    AllowCopies: allowsCopies.checked || undefined,
+    NotCopies: notCopies.value.match(/[^,\s]([^,]*[^,\s])?/g) ?? undefined,
     AdminSecretId: administrator.read() || undefined,
   });
   return { element: Object.values(fields), read, showFor, showAfter };
