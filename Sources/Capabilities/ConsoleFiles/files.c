@@ -567,6 +567,9 @@ static const ConsoleFile files[] = {
     {"secrets/replication.js", (Text){
         #embed "pages/secrets/replication.js" suffix(, 0)
     }},
+    {"secrets/restore.js", (Text){
+        #embed "pages/secrets/restore.js" suffix(, 0)
+    }},
     {"secrets/rotation.js", (Text){
         #embed "pages/secrets/rotation.js" suffix(, 0)
     }},

@@ -1,6 +1,8 @@
 internal import AWSClient
+internal import AgentConfig
 internal import ArgumentParser
 internal import CommandLine
+internal import FoundationEssentials
 internal import JSON
 internal import SecretReader
 
@@ -116,9 +118,28 @@ struct SecretRestore: AsyncParsableCommand {
         var secret = try SingleSecretClient(self.secret, options)
         let answer = try await secret.call("RestoreSecret") { $0.member("ResumeRotation", true) }
         let outcome = SecretOutcome(answer)
+        await Self.catchUpWithOwner(outcome, &secret)
         let rotation = answer["RotationResumed"] == nil ? "" : " Its rotation is as before the deletion."
         // RestoreSecret gives the same response for a secret that was not deleted.
         try CommandReport(outcome, text: "\(outcome.name) is available, and not scheduled for deletion.\(rotation)\n")
             .print(as: options.format)
+    }
+
+    /// Gives a follower the login that its owner's rotations have set while it was deleted.
+    private static func catchUpWithOwner(_ restored: SecretOutcome, _ secret: inout SingleSecretClient) async {
+        guard (try? await secret.client.lacksPermission("conclave:DescribeRotation", on: restored.arn)) == false,
+            let rotation = try? await secret.client.callConclave("DescribeRotation", ["SecretId": restored.arn]),
+            let owner = rotation["Owner"]?.text, rotation["OwnerIsNewer"] != nil
+        else { return }
+        secret.client.loginRule = .keep
+        do {
+            let current = try await secret.read(ValueReference(id: restored.arn))
+            let token = UUID().uuidString.lowercased()
+            _ = try await secret.call("PutSecretValue") { $0.members(of: current.value, version: token) }
+        } catch {
+            FileHandles.printToStandardError(
+                "Warning: \(restored.name) may have an outdated login, and could not be updated: \(error)\n"
+                    + "'conclave secret rotate \(owner)\(ConnectionFlags().suffix)' gives it the current one.")
+        }
     }
 }

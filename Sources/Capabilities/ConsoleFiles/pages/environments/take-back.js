@@ -8,6 +8,7 @@ import { secrets, unless } from "../api/services.js";
 import { isReplica } from "../secrets/badges.js";
 import { needs } from "../secrets/needs.js";
 import { KEPT_LOGIN_TEXT, rollBack } from "../secrets/owned-login.js";
+import { restoreSecret } from "../secrets/restore.js";
 import { compareValues } from "../secrets/value-view.js";
 import { currentVersion, fetchValue, pendingVersion } from "../secrets/value.js";
 import { ask, button, tell } from "../ui/actions.js";
@@ -163,6 +164,7 @@ export async function takeBack(listed, seen, describe, isWhole) {
     if (state.reason) throw new Error(state.reason);
     try {
       if (isMove) await rollBack(seen.ARN, seenVersion(line), line.before);
+      else if (operation === "RestoreSecret") await restoreSecret(seen.ARN);
       else await secrets(operation, { SecretId: seen.ARN, ...members });
     } catch (error) {
       // After any other error, such as a lost answer, the call itself may have made the change.

@@ -9,6 +9,7 @@ import { checkbox, checkField, field, input } from "../ui/forms.js";
 import { count, quiet, table } from "../ui/layout.js";
 import { pairsEditor } from "../ui/pairs.js";
 import { inTurns } from "../ui/turns.js";
+import { restoreSecret } from "./restore.js";
 
 const REPLICA_WAIT_MILLISECONDS = 10_000;
 const REPLICA_PAUSE_MILLISECONDS = 250;
@@ -202,6 +203,6 @@ function remove(all, settle) {
 }
 
 function restore(all, settle) {
-  const prepare = () => [({ ARN }) => secrets("RestoreSecret", { SecretId: ARN })];
+  const prepare = () => [({ ARN }) => restoreSecret(ARN)];
   askForAll(all, settle, { verb: "Restore", content: h("p", "Applications can read them again."), prepare, done: (what) => `Restored ${what}.` });
 }

@@ -16,6 +16,7 @@ import { badges, isReplica, withState } from "./badges.js";
 import { remainingUserNotice, waitingPeriod } from "./bulk.js";
 import { needs } from "./needs.js";
 import { isReplicationOffered, replicationTab } from "./replication.js";
+import { restoreSecret } from "./restore.js";
 import { tagsTab } from "./tags.js";
 import { usageCard } from "./usage.js";
 import { valueCard } from "./value.js";
@@ -87,7 +88,7 @@ function standing(secret) {
   if (isReplica(secret)) return notice("", "This is a replica.", h("p", `Change the secret in ${secret.PrimaryRegion}, which has the primary.`));
   if (!secret.DeletedDate) return undefined;
   const since = h("p", "Nobody can read the secret since ", time(secret.DeletedDate), ". You can restore it until its waiting period ends.");
-  const restore = () => secrets("RestoreSecret", { SecretId: secret.ARN });
+  const restore = () => restoreSecret(secret.ARN);
   const restorer = changeButton("Restore secret", restore, "The secret is restored.", { needs: needs(secret, "RestoreSecret") });
   return notice("bad", "This secret is scheduled for deletion.", since, h(".row", restorer));
 }
