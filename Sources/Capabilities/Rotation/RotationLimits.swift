@@ -16,6 +16,8 @@ enum RotationLimits {
                 .count(LoginUse.passwordCountMax, "A secret's newest passwords whose copies are found"),
                 .count(LoginSources.loginsMax, "Logins that are recognized in one JSON value"),
                 .bytes(DatabaseURL.byteCountMax, "A database URL that rotates"),
+                .count(LoginFollowers.countMax, "Followers of one login"),
+                .bytes(LoginFollowers.byteCountMax, "The names of those followers, each with the suffix of its ARN"),
                 .count(FunctionCode.functionsMax, "Functions of an account"),
                 .bytes(FunctionCode.byteCountMax, "A function's zip file"),
                 .bytes(FunctionCode.accountByteCountMax, "All code of an account"),

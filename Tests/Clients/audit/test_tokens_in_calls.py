@@ -60,7 +60,7 @@ OWN_MEMBERS = {
     "DeleteAccessGrant": "Team! Right! Pattern! Person OffboardedPerson",
     "DescribeBackups DescribeCluster DescribeOwnAccess DescribeSignIn EndConsoleSession GetClusterStatus": "",
     "GetStatus ListRegions ListRunners ListSeals RenewConsoleSession": "",
-    "DescribeFunctionRole": "FunctionName! Rotating! Reading[]",
+    "DescribeFunctionRole": "FunctionName! Rotating! Reading[] Followers[]",
     "DescribeGrantPolicy": "Right! Pattern!",
     "DescribePerson ListSignInSessions": "person! next_token",
     "DescribeRotationSchedule": "SecretId! RotationRules!",
