@@ -23,11 +23,7 @@ extension RotationPlan.Login {
                 "The user changes with each rotation, so the application must read it together with the password.")
         }
         if alternates, !login.isRedshift { notes.append(secondUserNote) }
-        if shape.form == .members {
-            notes.append(
-                "Only one login of this secret can rotate. Importing or copying then skips the whole secret, and rolling "
-                    + "back any of its members also restores the password of that time.")
-        }
+        if shape.form == .members { notes.append("Only one login of this secret can rotate.") }
         if let administrator, !name.folder.isEmpty, administrator.hasPrefix(name.folder) {
             notes.append(
                 "\(administrator) is below \(name.folder), so an application with a grant on that folder can read it.")

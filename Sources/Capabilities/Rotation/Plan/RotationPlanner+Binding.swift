@@ -31,7 +31,9 @@ extension RotationPlanner {
             return
         }
         result.formerLogin = confirmed
-        result.unnamedChanges = parts.compactMap { part in
+        // A function that is kept would take its own weaker TLS mode along to the new server.
+        let carriesTLS = parts.contains(.server) && !parts.contains(.tls) && [.off, .verifyCA].contains(shape.tls)
+        result.unnamedChanges = (parts + (situation.keepsFunction && carriesTLS ? [.tls] : [])).compactMap { part in
             switch part {
             case .server where given.host == nil: .server
             case .user where given.user == nil: .user

@@ -42,12 +42,13 @@ extension RotationPlanner {
         }
         let detected = Result { () throws(LoginRefusal) in try detection.shape(siblings: siblings) }
         if let shape = earlier, !input.describesLogin, (try? shape.check(value, siblings: siblings)) != nil {
-            // A new sibling such as DB_PORT, or a new member that is a URL, passes the check.
+            // A new sibling such as DB_PORT, or a new member that is a URL, passes the check. Neither delays the answer
+            // to a leak.
             let found = (try? detected.get()) ?? shape
             let isExtended =
                 shape.form == .password
                 ? !Set(found.siblings).isSubset(of: shape.siblings) : shape.variables.isEmpty && found != shape
-            if !isExtended, input.isForced || !hasNewURL(shape) { return shape }
+            if input.isForced || !isExtended && !hasNewURL(shape) { return shape }
         }
         var shape = try detected.get()
         if shape?.form != .password { shape?.tls = earlier?.tls }

@@ -9,7 +9,7 @@ internal import SecretReader
 struct LoginOptions: ParsableArguments {
     @Option(
         help: .init(
-            "Alternate two users, so that no login fails. This secret has the URL or the JSON login of a database administrator.",
+            "Alternate two users, so that the old login keeps working. This secret has the URL or the JSON login of a database administrator.",
             valueName: "secret"), completion: .secretName)
     var admin: String?
 
@@ -17,7 +17,10 @@ struct LoginOptions: ParsableArguments {
         help: .init("How the rotation connects. (default: verify, unless the login turns TLS off)", valueName: "mode"))
     var tls: TLSMode?
 
-    @Option(help: "HOST[:PORT][/DATABASE] of the primary server, if the login names none that a runner can reach.")
+    @Option(
+        help:
+            "HOST[:PORT][/DATABASE] of the primary server, if the login names none that a runner can reach. Also confirms a new server."
+    )
     var host: String?
 
     @Option(
@@ -26,7 +29,7 @@ struct LoginOptions: ParsableArguments {
             valueName: "address"))
     var sameDatabase: [String] = []
 
-    @Option(help: "The database user, if no secret or member names it.")
+    @Option(help: "The database user, if no secret or member names it. Also confirms a new user.")
     var user: String?
 
     @Option(help: "The kind of server, if nothing else shows it.")

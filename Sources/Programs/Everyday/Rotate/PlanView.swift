@@ -56,15 +56,15 @@ struct PlanView {
                 return start + String(repeating: " ", count: max(1, Self.labelWidth - start.count)) + line
             }
         }
-        let lockout =
-            "A program that reads the secret only once is locked out by "
-            + "\(isSet("LoginsCanFail", in: login) ? "a" : "the second") rotation. Start it with 'conclave run --restart'."
-        return (["Plan for \(name):"] + rows + [lockout] + texts("Notes", in: json)).joined(separator: "\n")
+        return (["Plan for \(name):"] + rows).joined(separator: "\n")
     }
 
     /// A row without lines is left out.
     private func rows(of login: JSONValue) -> [(label: String, lines: [String])] {
         let changed = login["OtherUser"] == nil ? "the password" : "the user and the password"
+        let lockout =
+            "A program that reads the secret only once is locked out by "
+            + "\(isSet("LoginsCanFail", in: login) ? "a" : "the second") rotation. Start it with 'conclave run --restart'."
         return [
             ("Server", [Self.server(of: login)] + texts("SameDatabase", in: login).map { "also reached at \($0)" }),
             ("User", [Self.user(of: login)]),
@@ -72,6 +72,7 @@ struct PlanView {
             ("Changes", ["\(changed) in \(texts("Changes", in: login).joined(separator: ", "))"]),
             ("Logins", outage(of: login)),
             ("Copies", copiesRow),
+            ("Notes", [lockout] + texts("Notes", in: json)),
         ]
     }
 
