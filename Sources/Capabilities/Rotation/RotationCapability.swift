@@ -23,6 +23,7 @@ package struct RotationCapability: SimpleCapability {
 
     private let node: NodeContext
     private let rotationFindings: RotationFindings
+    private let runners: RunnerRegistry
     private let gate = GateReference()
     private let standbyRoleCheck = StandbyRoleCheck()
 
@@ -35,16 +36,17 @@ package struct RotationCapability: SimpleCapability {
 
     package init(on node: NodeContext) {
         self.node = node
+        runners = RunnerRegistry { [member = node.member] in try await member.queryWorkers($0) }
         rotationFindings = RotationFindings(store: node.store)
     }
 
     package func makeComponents() -> [any Component] {
-        let runners = RunnerRegistry { [member = node.member] in try await member.queryWorkers($0) }
         node.member.handleWorkerQueries { [weak runners] in runners?.handlePeerRequest($0) ?? ByteBuffer() }
         let findings = ResourceFindings<Self>(codes: [
             RotationFindingCode.rotationFailing, RotationFindingCode.rotationOverdue,
             RotationFindingCode.rotationLoginRefused, RotationFindingCode.rotationLoginUnchecked,
             RotationFindingCode.personalLoginUnscheduled, RotationFindingCode.rotationLockout,
+            RotationFindingCode.rotationLoginDiffers,
             RotationFindingCode.rotationSecretMissing,
         ]) { [rotationFindings] in
             try rotationFindings.findings(in: $0, at: WallClock.now)
@@ -80,6 +82,7 @@ package struct RotationCapability: SimpleCapability {
     package func findings() async throws -> [Finding] {
         let findings = try await runBlocking {
             try rotationFindings.findings(at: WallClock.now, .now, hold: try gate.current?.currentHold())
+                + BindingFindings(store: node.store).findings(forOutdatedRunners: runners.outdatedRunnerNames())
         }
         // Replicas provide the gate once the node has its services.
         return gate.current == nil ? findings : findings + (try await standbyRoleCheck.findings(node.services()))

@@ -6,6 +6,8 @@ package enum RotationFindingCode: String, FindingCode {
     case rotationFailing = "rotation-failing"
     case rotationOverdue = "rotation-overdue"
     case rotationNoRunner = "rotation-no-runner"
+    case rotationLoginDiffers = "rotation-login-differs"
+    case rotationRunnerOutdated = "rotation-runner-outdated"
     case rotationLoginRefused = "rotation-login-refused"
     case rotationLoginUnchecked = "rotation-login-unchecked"
     case rotationSecretMissing = "rotation-secret-missing"
@@ -72,6 +74,25 @@ package enum RotationFindingCode: String, FindingCode {
                 fix: """
                     Start a [runner](docs/use/functions.md#the-runner) for that function, with a key of that account.
                     """)
+        case .rotationLoginDiffers:
+            FindingEntry(
+                .warning, fixTouches: .production, concernsStandby: false,
+                meaning: """
+                    The secret names another engine, server, user or administrator than its rotation is [bound \
+                    to](docs/reference/rotation.md#the-binding), or weaker TLS. It is not rotated meanwhile.
+                    """,
+                fix: """
+                    Undo the write with `conclave secret rollback`. If the change is right, confirm a new plan with \
+                    `conclave secret rotate`.
+                    """)
+        case .rotationRunnerOutdated:
+            FindingEntry(
+                .warning, fixTouches: .production, concernsStandby: false,
+                meaning: """
+                    A runner of release 0.13.0 has asked for work in the last 30 seconds. It ignores [a rotation's \
+                    binding](docs/reference/rotation.md#the-binding), and binds none.
+                    """,
+                fix: "Upgrade the runner.")
         case .rotationLoginRefused:
             FindingEntry(
                 .warning, fixTouches: .production, concernsStandby: false,

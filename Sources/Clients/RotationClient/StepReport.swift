@@ -7,8 +7,10 @@ package import JSON
 package struct StepReport: Equatable, Sendable {
     package enum Stage: String, CaseIterable, Sendable {
         case request, secret
-        /// The value holds another login than the rotation is bound to. See ``differingParts``.
+        /// The current value holds another login than the rotation is bound to. See ``differingParts``.
         case binding
+        /// Like ``binding``, for the pending value alone. No retry can use that version.
+        case pendingBinding
         case network, connection, login, rights, userComparison
         /// The runner has claimed the step and never reported, so the step may have done its work.
         case timeout
@@ -38,9 +40,9 @@ package struct StepReport: Equatable, Sendable {
     package var workingLogins: Set<Login> = []
     package var refusal: Refusal?
     package var notes = StepNotes()
-    /// The login that the step has found in the value.
+    /// The current value's login. Nil if the step has not read it, or the binding does not allow it.
     package var login: BoundLogin?
-    /// Where ``login`` differs from the rotation's binding.
+    /// Where the current value differs from the binding, or else the pending one does.
     package var differingParts: [BoundLogin.Part] = []
 
     package init(failedStage: Stage? = nil, notes: StepNotes = StepNotes()) {

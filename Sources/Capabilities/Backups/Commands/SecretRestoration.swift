@@ -126,6 +126,9 @@ final class SecretRestoration {
             // Stores the rotation's settings without starting a rotation or its test, then disables it.
             try writes.submit(
                 .rotation(secretReference, .rotate(function: rotation.function, rotation.rules, .later(copy: nil))))
+            if let login = rotation.boundLogin {
+                try writes.submit(.rotation(secretReference, .bindLogin(login, function: rotation.function)))
+            }
             try writes.submit(.rotation(secretReference, .cancel))
         }
         do {

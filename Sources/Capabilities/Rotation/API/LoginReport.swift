@@ -8,6 +8,7 @@ package import State
 package struct LoginReport: Sendable {
     private let status: LoginStatus?
     private let lastLoginAt: Timestamp?
+    private let loginDiffers: Bool
     private let lockoutCause: LockoutCause?
     /// Whether a built-in function rotates a login that applications share, or will go on to when it is resumed.
     private let isShared: Bool
@@ -19,6 +20,7 @@ package struct LoginReport: Sendable {
         let rotation = report.rotation
         let isPrimary = report.record.primaryRegion == nil
         status = rotation.login
+        loginDiffers = isPrimary && rotation.settings?.isEnabled == true && rotation.loginDifference != nil
         // A replica's own evidence dates from before a takeover.
         lastLoginAt = isPrimary ? rotation.evidence?.passedAt : nil
         isTesting = rotation.run?.isTest == true || rotation.check != nil
@@ -46,6 +48,7 @@ package struct LoginReport: Sendable {
         if isShared { flag("SharedLogin") }
         if checksWrites { flag("ChecksLogin") }
         if let lastLoginAt, prefix.isEmpty { json.member("LastLoginDate", lastLoginAt) }
+        if loginDiffers { flag("LoginDiffers") }
         if let lockoutCause {
             flag("LockedOut")
             member("LockoutCause", lockoutCause.rawValue)

@@ -5,6 +5,7 @@ internal import Crypto
 internal import IAM
 internal import JSON
 internal import NIOCore
+internal import RotationClient
 internal import Secrets
 internal import State
 
@@ -25,7 +26,7 @@ enum ReceiveInvocations: Operation {
         let waitSeconds: Int64
         /// Every supported runner sends this flag.
         let supportsLoginShapes: Bool
-        /// False for a runner of release 0.13.0, which would rotate a login and leave its followers behind.
+        /// False for a runner of release 0.13.0, which ignores a binding, and would leave a login's followers behind.
         let supportsFollowers: Bool
 
         init(reading members: inout Members) {
@@ -57,7 +58,8 @@ enum ReceiveInvocations: Operation {
             throw APIError(.invalidRequest, "This runner is too old for the cluster, and gets no work. Upgrade it.")
         }
         let runner = RunnerRegistry.Runner(
-            name: input.runnerName, caller: call.principal.arn, functions: input.functions)
+            name: input.runnerName, caller: call.principal.arn, functions: input.functions,
+            comparesLogins: input.supportsFollowers)
         call.services.state.component(RunnerRegistry.self).recordPoll(runner, of: call.account)
         // While rotations are paused, return nothing, not even invocations that the original cluster had assigned to
         // this runner.
@@ -167,6 +169,7 @@ struct InvocationAssignment: OutputStructure {
     private let payload: String
     private var isTest = false
     private var versions: StepVersions?
+    private var boundLogin: BoundLogin?
     private let function: LambdaFunction
     private let session: NewSession
 
@@ -193,6 +196,13 @@ struct InvocationAssignment: OutputStructure {
                 try StepVersions(token: token, of: address, author: author, in: $0)
             }
             self.versions = versions
+            if DatabaseFunctionKind(handler: function.content.handler)?.isShared == true {
+                boundLogin = try call.store.runQuery { store in
+                    try store.secrets.record(at: address).flatMap {
+                        try store.rotations.report(of: $0).rotation.allowedLogin(in: invocation.key)
+                    }
+                }
+            }
             writable = try call.store.runQuery { store in
                 guard step == .finishSecret, !isTest, let record = try store.secrets.record(at: address) else {
                     return [arn]
@@ -220,6 +230,7 @@ struct InvocationAssignment: OutputStructure {
         json.member("Payload", payload)
         json.member("IsTest", isTest)
         versions?.write(to: &json)
+        if let boundLogin { json.object("BoundLogin") { boundLogin.write(to: &$0) } }
         json.object("Function") { function.write(to: &$0) }
         json.object("Credentials") { session.write(to: &$0) }
     }

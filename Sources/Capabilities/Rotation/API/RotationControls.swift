@@ -1,6 +1,7 @@
 internal import API
 internal import AWSClient
 internal import Policies
+internal import RotationClient
 internal import Secrets
 internal import State
 
@@ -42,23 +43,27 @@ package enum TestRotation: SecretOperation {
     struct Input: SecretInput {
         let secretID: String
         let function: String?
+        /// A plan's login, to test in place of the bound one.
+        let login: LoginInput?
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
             function = members.optional("FunctionName", Shapes.rotationLambdaARN)
+            login = members.optional("Login", StructureShape(LoginInput.self))
         }
     }
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
-        let requestedARN = input.function.map {
-            FunctionARN($0, of: secret.address?.key.account, in: call.services.scope)?.qualified ?? $0
-        }
+        let requestedARN = call.functionARN(input.function, for: secret)
         try call.requireNoDeny(of: RotateSecret.name) { key in
             switch key {
             case .known(.rotationFunction): requestedARN.map { .text($0) }
             case .known(.rotateImmediately): .flag(false)
             default: nil
             }
+        }
+        let login = try input.login.flatMap { login throws(APIError) in
+            try call.loginToBind(login, of: secret, function: requestedARN)
         }
         return try call.requireLive(secret).flatMap { record throws(APIError) in
             try call.refuseWhilePaused { APIError(.invalidRequest, $0) }
@@ -73,19 +78,23 @@ package enum TestRotation: SecretOperation {
                 }
                 let current = try call.read { try $0.rotations.report(of: record).rotation }
                 return try current.flatMap { rotation throws(APIError) in
-                    guard let run = rotation.stalledRun else { return try startTest(function, record, call) }
-                    return try startCheck(function, record, during: run, isPasswordSet: rotation.hasSetPassword, call)
+                    guard let run = rotation.stalledRun else { return try startTest(function, login, record, call) }
+                    return try startCheck(
+                        function, login, record, during: run, isPasswordSet: rotation.hasSetPassword, call)
                 }
             }
         }
     }
 
-    private static func startTest(_ function: LambdaFunction, _ record: SecretRecord, _ call: Call) throws(APIError)
+    private static func startTest(
+        _ function: LambdaFunction, _ login: BoundLogin?, _ record: SecretRecord, _ call: Call
+    ) throws(APIError)
         -> Reply<RotationOutput>
     {
         try call.copyOfCurrentValue(of: record).flatMap { copy throws(APIError) in
             guard let copy else { throw APIError(StoreFailure.labelNotFound(.current)) }
-            return try call.proposeRotationCommand(record, .test(function: function.arn.qualified, copy: copy))
+            return try call.proposeRotationCommand(
+                record, .test(function: function.arn.qualified, copy: copy, login: login))
         }
     }
 
@@ -93,7 +102,8 @@ package enum TestRotation: SecretOperation {
     /// function written for AWS would succeed on the current version without testing anything, so it is refused unless
     /// setSecret has set the pending password.
     private static func startCheck(
-        _ function: LambdaFunction, _ record: SecretRecord, during run: RotationRun, isPasswordSet: Bool, _ call: Call
+        _ function: LambdaFunction, _ login: BoundLogin?, _ record: SecretRecord, during run: RotationRun,
+        isPasswordSet: Bool, _ call: Call
     ) throws(APIError) -> Reply<RotationOutput> {
         let handler = function.content.handler
         guard isPasswordSet || handler.hasPrefix(BuiltInFunction.prefix) && handler != BuiltInFunction.url.handler
@@ -106,6 +116,7 @@ package enum TestRotation: SecretOperation {
         guard let version = isPasswordSet ? run.token : record.version(labelled: .current)?.id else {
             throw APIError(StoreFailure.labelNotFound(.current))
         }
-        return try call.proposeRotationCommand(record, .beginCheck(function: function.arn.qualified, version: version))
+        return try call.proposeRotationCommand(
+            record, .beginCheck(function: function.arn.qualified, version: version, login: login))
     }
 }

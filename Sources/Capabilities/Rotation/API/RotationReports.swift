@@ -22,6 +22,16 @@ enum DescribeRotation: SecretOperation {
     }
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationStatus> {
+        try status(input, of: secret, call).map { status throws(APIError) in
+            var status = status
+            status.binding = try call.visibleBinding(of: status.report)
+            return status
+        }
+    }
+
+    private static func status(_ input: Input, of secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
+        RotationStatus
+    > {
         try call.require(secret).flatMap { record throws(APIError) in
             let gate = call.services.state.rotationGate
             guard input.countsCopies, let loginUses = call.services.state.loginUses else {
@@ -116,6 +126,8 @@ struct RotationStatus: OutputStructure {
     let report: RotationReport
     let arn: SecretARN
     let hasDetails: Bool
+    /// Nil unless the caller may know the bound login.
+    var binding: BoundLogin?
     /// The standby region for which this node holds the rotation.
     private var awaitedStandby: String?
     private var isSwitchingOver = false
@@ -171,7 +183,13 @@ struct RotationStatus: OutputStructure {
         if let since = rotation.failingSince { json.member("FailingSince", since) }
         guard hasDetails else { return }
         followers?.write(to: &json)
-        json.member("RollbackVersionId", ifPresent: rotation.rollbackVersion?.rawValue)
+        json.member(
+            "RollbackVersionId", ifPresent: (rotation.versionWithBoundLogin ?? rotation.rollbackVersion)?.rawValue)
+        if rotation.settings?.boundLogin != nil { json.member("Bound", true) }
+        if let binding { json.object("BoundLogin") { binding.write(to: &$0) } }
+        if let parts = rotation.loginDifference?.parts {
+            json.array("DifferingParts", parts) { $0.string($1.rawValue) }
+        }
         let notes = rotation.lastRotationNotes
         if !notes.isEmpty { json.array("Notes", notes) { $0.string($1) } }
         // A replica has no record of the steps, and the primary region has the answer.

@@ -11,7 +11,7 @@ extension Service {
         name: "conclave", format: .json(targetPrefix: "Conclave."),
         operations: [
             ListRotations.self, DescribeRotation.self, RetryRotation.self, AbandonRotation.self, TestRotation.self,
-            DescribeRotationSchedule.self, PlanRotation.self, DescribeFunctionRole.self,
+            DescribeRotationSchedule.self, PlanRotation.self, BindLogin.self, DescribeFunctionRole.self,
             ListRunners.self, ReceiveInvocations.self, GetFunctionCode.self, CompleteInvocation.self,
         ],
         writeMode: .afterBarrier,

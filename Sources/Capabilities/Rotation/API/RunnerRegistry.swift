@@ -21,10 +21,12 @@ package final class RunnerRegistry: Component {
         /// The functions that the runner serves; nil for all functions.
         let functions: [String]?
         let hasMoreFunctions: Bool
+        /// Nil for a runner of release 0.13.0, and in the answer of such a node.
+        private(set) var comparesLogins: Bool?
         /// Only sent: a node of release 0.13.0 takes a runner without it for an outdated one.
         private var supportsLoginShapes = true
 
-        init(name: String, caller: String, functions: [String]?) {
+        init(name: String, caller: String, functions: [String]?, comparesLogins: Bool = true) {
             var remainingByteCount = Self.namesByteCountMax
             let namesThatFit = functions?.prefix { name in
                 remainingByteCount -= name.utf8.count + #""","#.count
@@ -32,8 +34,16 @@ package final class RunnerRegistry: Component {
             }
             self.name = name
             self.caller = caller
+            self.comparesLogins = comparesLogins ? true : nil
             self.functions = namesThatFit?.map(\.printable)
             hasMoreFunctions = remainingByteCount < 0
+        }
+
+        /// Equal before and after an upgrade of the runner.
+        var withoutRelease: Runner {
+            var runner = self
+            runner.comparesLogins = nil
+            return runner
         }
     }
 
@@ -48,6 +58,9 @@ package final class RunnerRegistry: Component {
     /// How long a runner stays listed after its last poll. It is longer than any invocation, because a runner with no
     /// free slot does not poll.
     private static let retentionPeriod = Swift.Duration.seconds(1_800)
+
+    /// How long an outdated runner is reported after its last poll.
+    private static let outdatedPeriod = Swift.Duration.seconds(30)
 
     private let lastPollTimes = Mutex<[AccountID: [Runner: ContinuousClock.Instant]]>([:])
     private let broadcastToPeers: PeerBroadcast
@@ -73,6 +86,16 @@ package final class RunnerRegistry: Component {
         }
     }
 
+    /// Returns the names of the runners of release 0.13.0 that poll this node.
+    func outdatedRunnerNames() -> [AccountID: [String]] {
+        let cutoff = ContinuousClock.now - Self.outdatedPeriod
+        return lastPollTimes.withLock { timesByAccount in
+            timesByAccount.mapValues { times in
+                Set(times.filter { $0.key.comparesLogins == nil && $0.value > cutoff }.map(\.key.name)).sorted()
+            }.filter { !$0.value.isEmpty }
+        }
+    }
+
     /// Returns the account's runners that have polled any node, most recent first. A runner that has moved to another
     /// node appears once. `isComplete` is false if a node did not respond.
     func recentActivity(of account: AccountID) async throws -> (sightings: [RunnerActivity], isComplete: Bool) {
@@ -83,7 +106,9 @@ package final class RunnerRegistry: Component {
             $0.secondsAgo < $1.secondsAgo
         }
         return (
-            Array(allActivity.filter { seenRunners.insert($0.runner).inserted }.prefix(Self.runnersPerAccountMax)),
+            Array(
+                allActivity.filter { seenRunners.insert($0.runner.withoutRelease).inserted }.prefix(
+                    Self.runnersPerAccountMax)),
             peerActivity.allSatisfy { $0 != nil }
         )
     }

@@ -1,5 +1,7 @@
 package import ByteCodec
 package import RotationClient
+internal import Secrets
+internal import State
 
 extension BoundLogin: ByteCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
@@ -18,5 +20,24 @@ extension BoundLogin: ByteCodable {
         bytes.write(user)
         bytes.write(optional: tls) { $0.write($1.rawValue) }
         bytes.write(optional: administrator) { $0.write($1) }
+    }
+}
+
+extension LoginDifference: ByteCodable {
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        secret = try reader.read()
+        since = try reader.read()
+        parts = try reader.list(max: BoundLogin.Part.allCases.count) { reader throws(DecodingFailure) in
+            guard let part = BoundLogin.Part(rawValue: try reader.text()) else { throw .unknownValue }
+            return part
+        }
+        versionBeforeWrite = try reader.read()
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(secret)
+        bytes.write(since)
+        bytes.write(list: parts) { $0.write($1.rawValue) }
+        bytes.write(versionBeforeWrite)
     }
 }

@@ -14,6 +14,9 @@ enum DatabaseFunctionKind {
     /// An administrator ends the user's password and sessions in `setSecret`. No application is locked out by that.
     case endsPersonalLogin
 
+    /// Whether the login is one that applications share.
+    var isShared: Bool { self != .endsPersonalLogin }
+
     /// Part of `apply`, so a new handler needs a feature level.
     init?(handler: String) {
         switch handler {
@@ -62,7 +65,7 @@ extension RotationQueries {
 
     /// Whether a built-in function rotates a login that applications share, or did before a takeover.
     func rotatesSharedLogin(_ rotation: SecretRotation, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
-        try databaseFunctionKind(of: rotation, in: txn).map { $0 != .endsPersonalLogin } ?? false
+        try databaseFunctionKind(of: rotation, in: txn)?.isShared == true
     }
 
     /// Whether a write by hand queues a login check, and a refused login is a lockout. A rotation that is off is

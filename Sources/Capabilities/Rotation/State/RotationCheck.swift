@@ -1,3 +1,4 @@
+internal import RotationClient
 package import Secrets
 internal import State
 
@@ -67,13 +68,18 @@ extension SecretRotation {
         events = allEvents.indices.filter { !droppedIndices.contains($0) }.map { allEvents[$0] }
     }
 
-    /// Starts a check. If one is already pending for the same function, the caller shares it.
-    mutating func beginCheck(of version: VersionID, by function: String, at now: Timestamp) throws(StoreFailure) {
-        guard let run = stalledRun, check == nil || (check?.function == function && check?.isLoginCheck == false) else {
+    /// Starts a check. If one is already pending for the same function and login, the caller shares it.
+    mutating func beginCheck(of version: VersionID, by function: String, with login: BoundLogin?, at now: Timestamp)
+        throws(StoreFailure)
+    {
+        guard let run = stalledRun,
+            check == nil || (check?.function == function && check?.isLoginCheck == false && plannedLogin == login)
+        else {
             throw .rotation(.unfinished)
         }
         guard check == nil else { return }
         check = RotationCheck(function: function, token: run.token, version: version)
+        plannedLogin = login
         appendEvent(.testStarted, of: run.token, .testSecret, at: now)
     }
 

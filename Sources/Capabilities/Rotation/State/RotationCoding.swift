@@ -39,6 +39,15 @@ extension RotationCommand: ByteCodable {
         case 8: self = .checkLogin
         case 9: self = .resumeDormant(checksLogin: try reader.flag(), prefersOwnFunction: try reader.flag())
         case 10: self = .reschedule
+        case 11: self = .bindLogin(try reader.read(), function: try reader.functionNameOrARN())
+        case 12:
+            self = .test(
+                function: try reader.functionNameOrARN(), copy: try reader.newVersion(),
+                login: try reader.read(BoundLogin.self))
+        case 13:
+            self = .beginCheck(
+                function: try reader.functionNameOrARN(), version: try reader.read(),
+                login: try reader.read(BoundLogin.self))
         case 14: self = .checkLoginIfDue
         case 15: self = .restoreSecret
         default: throw .unknownValue
@@ -59,20 +68,26 @@ extension RotationCommand: ByteCodable {
                 bytes.write(false)
                 bytes.write(optional: copy) { $0.write($1) }
             }
-        case .test(let function, let copy):
-            bytes.write(UInt8(2))
+        case .test(let function, let copy, let login):
+            bytes.write(UInt8(login == nil ? 2 : 12))
             bytes.write(function)
             bytes.write(copy)
+            login?.write(to: &bytes)
         case .cancel: bytes.write(UInt8(3))
         case .retry: bytes.write(UInt8(4))
         case .abandon: bytes.write(UInt8(5))
         case .startIfDue(let token):
             bytes.write(UInt8(6))
             bytes.write(token)
-        case .beginCheck(let function, let version):
-            bytes.write(UInt8(7))
+        case .beginCheck(let function, let version, let login):
+            bytes.write(UInt8(login == nil ? 7 : 13))
             bytes.write(function)
             bytes.write(version)
+            login?.write(to: &bytes)
+        case .bindLogin(let login, let function):
+            bytes.write(UInt8(11))
+            bytes.write(login)
+            bytes.write(function)
         case .reschedule: bytes.write(UInt8(10))
         case .checkLogin: bytes.write(UInt8(8))
         case .checkLoginIfDue: bytes.write(UInt8(14))
@@ -120,16 +135,18 @@ extension SecretRotation: StateRow {
 
     /// Whether a field of level `.v0_14` differs from its default. `apply` sets none below that level.
     private var hasExtendedFields: Bool {
-        plannedLogin != nil || evidence != nil
+        plannedLogin != nil || loginDifference != nil || evidence != nil
     }
 
     private mutating func readExtendedFields(from reader: inout ByteReader) throws(DecodingFailure) {
         plannedLogin = try reader.read()
+        loginDifference = try reader.read()
         evidence = try reader.read()
     }
 
     private func writeExtendedFields(to bytes: inout [UInt8]) {
         bytes.write(plannedLogin)
+        bytes.write(loginDifference)
         bytes.write(evidence)
     }
 

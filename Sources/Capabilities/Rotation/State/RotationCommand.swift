@@ -1,4 +1,5 @@
 package import ByteCodec
+package import RotationClient
 package import Secrets
 internal import State
 
@@ -6,8 +7,8 @@ internal import State
 package enum RotationCommand: Equatable, Sendable {
     /// RotateSecret. Nil rules keep the existing ones.
     case rotate(function: String, RotationRules?, Start)
-    /// Tests a function without changing the rotation settings.
-    case test(function: String, copy: NewVersion)
+    /// Tests a function without changing the rotation settings. A plan's `login`, since `.v0_14`, stands for the bound one.
+    case test(function: String, copy: NewVersion, login: BoundLogin? = nil)
     /// CancelRotateSecret.
     case cancel
     /// Starts the next attempt immediately.
@@ -17,8 +18,10 @@ package enum RotationCommand: Equatable, Sendable {
     /// Proposed by the leader: starts the rotation or attempt that is due at the mutation's time. A duplicate finds
     /// nothing due and has no effect.
     case startIfDue(token: VersionID)
-    /// Begins a ``RotationCheck``.
-    case beginCheck(function: String, version: VersionID)
+    /// Begins a ``RotationCheck``, with a `login` as for a test.
+    case beginCheck(function: String, version: VersionID, login: BoundLogin? = nil)
+    /// BindLogin. Leaves the rotation on or off. Since `.v0_14`.
+    case bindLogin(BoundLogin, function: String)
     /// Holds the rotation until a check shows that the current value logs in. See ``LoginStatus``.
     case checkLogin
     /// Enables a dormant rotation with the function that ``FunctionChoice`` selects. Does nothing if there is none.

@@ -32,6 +32,8 @@ struct RotationGroup: RowGroup {
         /// The database has refused the current login, whether or not rotation is still enabled. Ordered by
         /// ``LoginStatus/lockedOutSince``.
         case lockedOut
+        /// The current value holds another login than the bound one. Ordered by ``LoginDifference/since``.
+        case loginDiffers
     }
 
     let kind: Kind
@@ -60,6 +62,7 @@ struct RotationGroup: RowGroup {
         if rotation.window == nil {
             groups[Self(kind: .unscheduled, account: account)] = Timestamp(millisecondsSince1970: 0)
         }
+        groups[Self(kind: .loginDiffers, account: account)] = rotation.loginDifference?.since
         if let login = rotation.login, login.isAfterRecovery {
             groups[Self(kind: login.verdict == .refused ? .loginRefused : .loginUnchecked, account: account)] =
                 login.since
@@ -94,7 +97,7 @@ extension RotationQueries {
         guard let secretNumber = StateKeys.number(decoding: key.span.bytes),
             let rotation = try rotation(of: secretNumber, in: txn)
         else { return nil }
-        var secret = rotation.login?.secret ?? rotation.dormancy?.secret
+        var secret = rotation.login?.secret ?? rotation.loginDifference?.secret ?? rotation.dormancy?.secret
         if secret == nil, let dueTime = rotation.dueAt(secret: secretNumber) {
             secret = try secretOfAlarm(secretNumber, at: dueTime, in: txn)
         }

@@ -53,7 +53,8 @@ package struct RotationQueries: Sendable {
                 case .failing: counts.failingCount += entries.count
                 case .inProgress: counts.failingCount += index.entries(of: group, before: stuckCutoff).count
                 case .scheduled: counts.overdueCount += index.entries(of: group, before: now).count
-                case .unscheduled, .loginRefused, .loginUnchecked, .loginCheckPending, .dormant, .dormantAtPrimary,
+                case .loginDiffers, .unscheduled, .loginRefused, .loginUnchecked, .loginCheckPending, .dormant,
+                    .dormantAtPrimary,
                     .passwordNotCurrent, .lockedOut:
                     break
                 }
@@ -62,7 +63,7 @@ package struct RotationQueries: Sendable {
         }
     }
 
-    /// Returns an account's secrets whose login is refused, or whose rotation is failing, stuck or overdue, in that order.
+    /// Returns an account's secrets whose login is refused or differs, or whose rotation is failing, stuck or overdue, in that order.
     ///
     /// - Returns: The secrets, and whether any were left out. A secret is left out if it exceeds `limit`, or if its
     ///   rotation has neither an alarm nor an invocation from which to resolve the ARN.
@@ -73,6 +74,7 @@ package struct RotationQueries: Sendable {
             let stuckCutoff = now.adding(milliseconds: -StateLimits.invocationWaitMilliseconds)
             let groups = [
                 (index.entries[RotationGroup(kind: .lockedOut, account: account)] ?? [])[...],
+                (index.entries[RotationGroup(kind: .loginDiffers, account: account)] ?? [])[...],
                 (index.entries[RotationGroup(kind: .failing, account: account)] ?? [])[...],
                 index.entries(of: RotationGroup(kind: .inProgress, account: account), before: stuckCutoff),
                 index.entries(of: RotationGroup(kind: .scheduled, account: account), before: now),

@@ -98,6 +98,7 @@ package struct SecretRotation: Equatable, Sendable {
     var dormancy: Dormancy?
     /// The login that a plan's test uses in place of the bound one. Nil unless that test is under way.
     var plannedLogin: BoundLogin?
+    var loginDifference: LoginDifference?
 
     /// When the leader must next start a rotation, a retry or a login check for this secret.
     package func dueAt(secret secretNumber: UInt64) -> Timestamp? {

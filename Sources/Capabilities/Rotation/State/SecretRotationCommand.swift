@@ -2,6 +2,7 @@ package import AuditRecords
 package import ByteCodec
 package import Crypto
 package import LMDB
+internal import RotationClient
 package import Secrets
 package import State
 
@@ -30,11 +31,18 @@ extension SecretRotationCommand: StateCommand {
         bytes.write(command)
     }
 
+    package var level: FeatureLevel {
+        switch command {
+        case .bindLogin, .test(_, _, .some), .beginCheck(_, _, .some), .checkLoginIfDue, .restoreSecret: .v0_14
+        default: .oldestServed
+        }
+    }
+
     package func effects(in schema: Schema) -> CommandEffects {
         let permissionChange: CommandEffects.PermissionChange =
             switch command {
             // Policy conditions can refer to the rotation function.
-            case .rotate, .resumeDormant: .resourceAttributes
+            case .rotate, .resumeDormant, .bindLogin: .resourceAttributes
             case .test, .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin, .reschedule, .checkLoginIfDue,
                 .restoreSecret:
                 .unchanged
@@ -48,9 +56,10 @@ extension SecretRotationCommand: StateCommand {
 
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         switch command {
-        case .test(_, let copy): WrappedKey.dataKey(of: copy.value)
+        case .test(_, let copy, _): WrappedKey.dataKey(of: copy.value)
         case .rotate(_, _, .later(let copy)): WrappedKey.dataKey(of: copy?.value)
-        case .rotate(_, _, .now), .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin, .resumeDormant,
+        case .rotate(_, _, .now), .bindLogin, .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin,
+            .resumeDormant,
             .reschedule, .checkLoginIfDue, .restoreSecret:
             []
         }

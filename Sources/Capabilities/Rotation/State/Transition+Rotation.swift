@@ -1,5 +1,6 @@
 import LMDB
 import RotationClient
+import RotationClient
 import Secrets
 import State
 
@@ -25,13 +26,15 @@ extension Transition {
         switch command {
         case .rotate(let function, let rules, let start):
             responseVersion = try applyRotate(&update, by: function, rules, start, in: txn)
-        case .test(let function, let copy):
+        case .test(let function, let copy, let login):
             update.abandonTest(at: mutation.at, mutation.level)
             try startTest(&update, by: function, on: copy, in: txn)
+            update.rotation.plannedLogin = login
             responseVersion = copy.id
-        case .beginCheck(let function, let checkedVersion):
+        case .bindLogin(let login, let function): bind(&update.rotation, of: record, to: login, by: function)
+        case .beginCheck(let function, let checkedVersion, let login):
             try makeWayForManualCheck(&update.rotation, in: &txn)
-            try update.rotation.beginCheck(of: checkedVersion, by: function, at: mutation.at)
+            try update.rotation.beginCheck(of: checkedVersion, by: function, with: login, at: mutation.at)
             // After setSecret, the check tries the pending value instead.
             if !update.rotation.hasSetPassword { update.rotation.replaceCheckOfWrite(withTestBy: function) }
         case .checkLogin: try requestLoginCheck(&update.rotation, of: record, in: txn)
@@ -82,9 +85,13 @@ extension Transition {
         update.abandonTest(at: mutation.at, mutation.level)
         let resumesEditedRun = try resumesEditedRun(update, start, in: txn)
         update.rotation.settings = RotationSettings(
-            function: function, rules: rules ?? previousSettings?.rules, isEnabled: true)
+            function: function, rules: rules ?? previousSettings?.rules, isEnabled: true,
+            boundLogin: previousSettings?.boundLogin)
         update.rotation.dormancy = nil
-        if function != previousSettings?.function { update.rotation.login?.requestCheck() }
+        if function != previousSettings?.function {
+            update.rotation.login?.requestCheck()
+            update.rotation.loginDifference = nil
+        }
         if update.rotation.settings?.rules != previousSettings?.rules || previousSettings?.isEnabled != true {
             update.rotation.scheduleNextWindow(after: mutation.at)
         }
@@ -139,6 +146,7 @@ extension Transition {
         update.removedVersions += try evictOldVersions(in: &update.record, in: txn)
         try update.record.add(copy, stages: [.pending], valueNumber: nextValueNumber, at: mutation.at, mutation.level)
         update.addedVersion = copy
+        update.rotation.plannedLogin = nil
         update.rotation.beginTest(copy.id, by: function, at: mutation.at)
         update.rotation.replaceCheckOfWrite(withTestBy: function)
     }
@@ -177,6 +185,7 @@ extension Transition {
                     result, of: isCheck ? nil : oldRotation.run?.step, secret: record.number, at: mutation.at)
             }
         }
+        updateBinding(of: &update.rotation, with: result, of: key, oldRotation, record)
         try save(update, replacing: record, oldRotation, in: &txn)
     }
 
@@ -245,6 +254,7 @@ extension Transition {
         }
         if mutation.level >= .v0_9 { newRotation.retainEssentialEvents(of: oldRotation, mutation.level) }
         try advanceCheck(&newRotation, of: record, in: &txn)
+        newRotation.dropPlannedLoginAfterTest()
         try advanceLoginCheck(&newRotation, of: record, in: &txn)
         auditRotationEvents(of: newRotation, since: oldRotation, record)
         if newRotation.invocation == nil, newRotation.check?.invocation == nil, let run = newRotation.run,

@@ -2,6 +2,7 @@ internal import AWSClient
 internal import Encodings
 internal import LMDB
 internal import Operator
+internal import RotationClient
 internal import Secrets
 internal import State
 internal import Synchronization
@@ -62,6 +63,7 @@ final class RotationFindings: Sendable {
     func findings(in scope: FindingScope, at now: Timestamp) throws -> [Finding] {
         let namedFindings =
             try lockouts.findings(in: scope, at: now) + unscheduledLogins.findings(in: scope)
+            + BindingFindings(store: store).findings(in: scope)
             + dailyChecks.findings(in: scope, at: now)
             + NeededSecretFindings(store: store, needs: neededSecrets).findings(in: scope)
         return try store.withIndex(RotationGroup.self) { index, txn in
@@ -74,7 +76,8 @@ final class RotationFindings: Sendable {
                         index.entries(of: group, before: now), of: group, limit: scope.listedMax, in: txn)
                 case .loginRefused, .loginUnchecked:
                     findings += try loginFindings(entries, of: group, limit: scope.listedMax, in: txn)
-                case .inProgress, .unscheduled, .loginCheckPending, .dormant, .dormantAtPrimary, .passwordNotCurrent,
+                case .inProgress, .loginDiffers, .unscheduled, .loginCheckPending, .dormant, .dormantAtPrimary,
+                    .passwordNotCurrent,
                     .lockedOut:
                     break
                 }
@@ -199,6 +202,9 @@ final class RotationFindings: Sendable {
         }
         let event = rotation.events.last { $0.kind == .stepFailed }
         let cause = try store.rotations.loggableError(of: event, by: run.function, in: txn)
+        if event?.report.failedStage == .pendingBinding {
+            return ("The rotation cannot finish: \(cause)", "conclave rotation abandon \(arn)")
+        }
         return (
             "The rotation fails at \(event?.step ?? run.step): \(cause) Fix the cause, then retry.",
             "conclave rotation retry \(arn)"

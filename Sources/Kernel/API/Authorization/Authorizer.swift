@@ -107,9 +107,10 @@ package struct Authorizer: Sendable {
 
     /// Authorizes and runs a write whose input decides which action it needs on the call's ``Call/resource``.
     package func write<Value: Sendable>(
-        _ action: String, _ call: Call, _ body: @escaping @Sendable (Call) throws(APIError) -> Reply<Value>
+        _ action: String, _ call: Call, condition: @escaping @Sendable (ConditionKey) -> ContextValue? = { _ in nil },
+        _ body: @escaping @Sendable (Call) throws(APIError) -> Reply<Value>
     ) throws(APIError) -> Reply<Value> {
-        let requirement = AccessRequirement(action: Action(action), isReadOnly: false)
+        let requirement = AccessRequirement(action: Action(action), condition: condition, isReadOnly: false)
         return try AuthorizationAttempt(authorizer: self, requirement: requirement, call: call, body: body).run()
     }
 

@@ -31,8 +31,8 @@ struct DatabaseStrategy: LoginStrategy {
 
     func testCurrent(_ secret: RotatingSecret) async throws {
         let current = try await secret.currentLogin()
-        _ = try await helper.send(
-            request("login", .single, secret, current: current, pending: current).text, for: secret.invocation)
+        _ = try await secret.send(
+            request("login", .single, secret, current: current, pending: current), about: current, to: helper)
     }
 
     private func request(
@@ -93,14 +93,19 @@ struct DatabaseStrategy: LoginStrategy {
         let current = try secret.login(in: value)
         let isDryRun = secret.invocation.isDryRun
         let pendingBytes = isDryRun ? try await secret.pendingValueOfAnyVersion() : try await secret.pendingValue()
-        guard let pending = pendingBytes.flatMap({ try? secret.login(in: $0) }) ?? (isDryRun ? current : nil) else {
+        // A check is about the current value, and only falls back to a pending one that it may use.
+        let pendingLogin =
+            action == "check"
+            ? try? secret.pendingLogin(in: pendingBytes, beside: current)
+            : try secret.pendingLogin(in: pendingBytes, beside: current)
+        guard let pending = pendingLogin ?? (isDryRun ? current : nil) else {
             let form = try secret.shape.form == .json ? "a JSON object" : "a login like that of the current one"
             throw FunctionFailure.configuration("The secret's pending version does not hold \(form).")
         }
         if action != "check", secret.invocation.revisionPrefix != nil, alternatesUsers, pending.user == current.user {
             // The users are swapped and AWSCURRENT is refused, so only a password that is set already can help.
-            return try await helper.send(
-                request("test", .single, secret, current: current, pending: pending).text, for: secret.invocation)
+            return try await secret.send(
+                request("test", .single, secret, current: current, pending: pending), about: current, to: helper)
         }
         var request = try request(action, userMode, secret, current: current, pending: pending)
         if action == "set" { request.set("abandoned", try secret.credentials(in: await secret.abandonedValues())) }
@@ -108,7 +113,8 @@ struct DatabaseStrategy: LoginStrategy {
         if action != "test", let defaults = try await secret.clientDefaults(in: value) {
             request.set("clientDefaults", defaults)
         }
-        if let previous = try await secret.previousValue().flatMap({ try? secret.login(in: $0) }) {
+        // The helper takes only its password, and only if it names the current server and user.
+        if let previous = try await secret.previousValue().flatMap({ try? secret.shape.read($0) }) {
             request.set("previous", previous.object.json)
         }
         if alternatesUsers {
@@ -117,7 +123,7 @@ struct DatabaseStrategy: LoginStrategy {
                 request.setAdministrator(administrator)
             }
         }
-        return try await helper.send(request.text, for: secret.invocation)
+        return try await secret.send(request, about: current, to: helper)
             .adding(note: action == "test" ? nil : secret.staleMemberNote(for: value))
             .adding(note: action == "test" ? nil : secret.placesNote(for: value, alternates: alternatesUsers))
     }

@@ -13,6 +13,8 @@ protocol LoginStrategy: RotationStrategy {
 extension LoginStrategy {
     /// Members are checked only before a password is made, since a later failure would prolong a lockout.
     func checkSetup(of secret: RotatingSecret) async throws {
+        // Another login comes first, since it explains whatever else is wrong with the value.
+        if secret.invocation.boundLogin != nil { _ = try await secret.currentLogin() }
         guard case let shape = try secret.shape, !shape.variables.isEmpty else { return }
         if shape.form != .password, !secret.invocation.isDryRun, try await secret.pendingValue() != nil { return }
         try await secret.checkShape()

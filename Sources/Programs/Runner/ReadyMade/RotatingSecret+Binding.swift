@@ -33,6 +33,7 @@ extension RotatingSecret {
         var failure = difference(
             parts, in: "The pending version",
             "Run 'conclave rotation abandon \(name)', and rotate again.")
+        failure.report.failedStage = .pendingBinding
         failure.report.login = binding(of: current, shape)
         throw failure
     }

@@ -184,6 +184,7 @@ struct RotatingSecret: Sendable {
             }
             if step == .finishSecret { _ = try await strategy.set(secret) }
         }
+        if step == .createSecret || step == .finishSecret { try await secret.checkBinding() }
         switch step {
         case .createSecret: return try await secret.createPendingVersion(strategy)
         case .setSecret: return try await strategy.set(secret)
