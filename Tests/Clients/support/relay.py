@@ -5,6 +5,7 @@ from __future__ import annotations
 import select
 import socket
 import socketserver
+import struct
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -35,11 +36,40 @@ def relay(
                         return
                     other[source].sendall(data)
 
+    with _serving((host, listen_port), Forward) as bound:
+        yield bound
+
+
+@contextmanager
+def suffix_pooler(port: int) -> Iterator[int]:
+    """Yields a port for PostgreSQL, without TLS, that removes `.tenant` from the user's name as Supabase does."""
+
+    class Forward(socketserver.BaseRequestHandler):
+        def packet(self) -> bytes:
+            (length,) = struct.unpack("!i", self.request.recv(4, socket.MSG_WAITALL))
+            return self.request.recv(length - 4, socket.MSG_WAITALL)
+
+        def handle(self) -> None:
+            with suppress(OSError, struct.error), socket.create_connection(("127.0.0.1", port)) as inner:
+                while len(startup := self.packet()) == 4:
+                    self.request.sendall(b"N")
+                startup = startup.replace(b".tenant\0", b"\0")
+                inner.sendall(struct.pack("!i", len(startup) + 4) + startup)
+                other = {self.request: inner, inner: self.request}
+                while data := (source := select.select(list(other), [], [])[0][0]).recv(65536):
+                    other[source].sendall(data)
+
+    with _serving(("127.0.0.1", 0), Forward) as bound:
+        yield bound
+
+
+@contextmanager
+def _serving(address: tuple[str, int], handler: type[socketserver.BaseRequestHandler]) -> Iterator[int]:
     class Server(socketserver.ThreadingTCPServer):
         allow_reuse_address = True
         daemon_threads = True
 
-    with Server((host, listen_port), Forward) as server:
+    with Server(address, handler) as server:
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         try:
             yield server.server_address[1]
