@@ -72,7 +72,8 @@ package enum RotationFindingCode: String, FindingCode {
                     An account's next step has waited for 15 seconds while no runner was busy, or for 5 minutes.
                     """,
                 fix: """
-                    Start a [runner](docs/use/functions.md#the-runner) for that function, with a key of that account.
+                    Start a [runner](docs/use/functions.md#the-runner) for that function, with a key of that account. \
+                    A function with [followers](docs/reference/rotation.md#followers) needs one of 0.14.0 or later.
                     """)
         case .rotationLoginDiffers:
             FindingEntry(

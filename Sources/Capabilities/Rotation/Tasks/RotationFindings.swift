@@ -285,12 +285,15 @@ final class RotationFindings: Sendable {
             currentHeads[account] = head
         }
         queueHeads.withLock { [currentHeads] in $0 = currentHeads }
-        return currentHeads.filter(\.value.isReported).map { account, head in
-            Finding(
+        return try currentHeads.filter(\.value.isReported).map { account, head in
+            let hasFollowers = try store.functions.hasFollowers(head.invocation.key.functionKey)
+            return Finding(
                 RotationFindingCode.rotationNoRunner, subject: "account \(account)", owner: .account(account),
                 text:
                     "Rotations wait, because no runner fetches the steps of the function '\(head.invocation.key.function)'. "
-                    + "Start a runner with a key of this account.",
+                    + "Start a runner with a key of this account."
+                    + (hasFollowers
+                        ? " The function has followers, so a runner of release 0.13.0 must be upgraded first." : ""),
                 advice: "conclave function runner --work-dir ~/conclave-runner")
         }
     }
