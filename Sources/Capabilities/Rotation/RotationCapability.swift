@@ -60,7 +60,9 @@ package struct RotationCapability: SimpleCapability {
     package func serve(_ services: Services) -> [any LeaderTask] {
         gate.storage.withLock { $0 = services.state.rotationGate }
         return [
-            RotationScheduler(logger: node.logger, gate: gate.current, dailyChecks: rotationFindings.dailyChecks),
+            RotationScheduler(
+                logger: node.logger, gate: gate.current, dailyChecks: rotationFindings.dailyChecks,
+                loginUses: services.state.loginUses),
             Rescheduler(logger: node.logger),
         ]
     }

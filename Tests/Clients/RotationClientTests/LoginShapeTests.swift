@@ -97,18 +97,4 @@ struct LoginShapeTests {
         #expect(try LoginShape(variables: ["ADMIN_SECRET": "keeper"]).variables.isEmpty)
         #expect(throws: LoginRefusal.self) { try LoginShape(variables: ["LOGIN_SHAPE": "later"]) }
     }
-
-    @Test(arguments: [
-        ("postgres://app:pw@pooler/other", true), ("postgres://other:pw@db", false), ("mysql://app:pw@db", false),
-        ("r2dbc:postgresql://app:pw@pooler", true), ("amqp://app:pw@queue", false),
-        ("host=db user=app password=pw", true),
-        (#"{"a": {"url": "postgres://app:pw@db"}}"#, true), (#"{"DB_USER": "app", "DB_PASSWORD": "pw"}"#, true),
-        (#"{"DB_USER": "other", "DB_PASSWORD": "pw"}"#, false), (#"{"REDIS_PASSWORD": "pw", "DB_NAME": "pw"}"#, false),
-        ("pw", false), (#"{"FLYWAY_USER": "app", "FLYWAY_PASSWORD": "pw"}"#, true), ("db:5432:*:app:pw", true),
-    ])
-    func `a copy has the same user and password`(value: String, isCopy: Bool) throws {
-        let login = try LoginShape(form: .url).read(SecretBytes(utf8: "postgres://app:pw@db/shop"))
-        #expect(
-            PasswordCopies(of: login).names(in: NamedValues([("OTHER", SecretBytes(utf8: value))])).isEmpty != isCopy)
-    }
 }

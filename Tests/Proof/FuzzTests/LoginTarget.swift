@@ -18,7 +18,6 @@ extension FuzzTarget {
             shape.sources = sources
         }
         guard let login = try? shape.read(value) else { return false }
-        _ = try? shape.staleMembers(of: value)
         let user = shape.canChangeUser && login.engine != .valkey ? login.user.map(DatabaseLogin.otherUser) : nil
         guard let written = try? shape.write(user: user, password: SecretBytes(utf8: "new-password"), into: value)
         else { return true }

@@ -172,18 +172,6 @@ package struct LoginShape: Equatable, Sendable {
                 throw LoginRefusal(
                     .form, "The member \(name) is new, and may name another server or user for this login.")
             }
-            if let name = try staleMembers(of: value).first {
-                throw LoginRefusal(.copies, "The member \(name) has the password too, and would go stale.")
-            }
-        }
-    }
-
-    /// Returns the members that hold the password, but that a rotation does not change.
-    package func staleMembers(of value: SecretBytes) throws(LoginRefusal) -> [String] {
-        guard form == .json || form == .members else { return [] }
-        let known = Set(writtenSources.changedNames(includingUser: false) + sources.ignored)
-        return PasswordCopies(of: try read(value)).names(in: try Self.members(of: value)).filter {
-            !known.contains($0) && !known.contains(String($0.prefix { $0 != "#" }))
         }
     }
 

@@ -124,7 +124,6 @@ struct DatabaseStrategy: LoginStrategy {
             }
         }
         return try await secret.send(request, about: current, to: helper)
-            .adding(note: action == "test" ? nil : secret.staleMemberNote(for: value))
             .adding(note: action == "test" ? nil : secret.placesNote(for: value, alternates: alternatesUsers))
     }
 }

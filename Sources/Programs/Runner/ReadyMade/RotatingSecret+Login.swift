@@ -44,14 +44,6 @@ extension RotatingSecret {
         do { try shape.check(value, siblings: NamedValues(siblings)) } catch { throw failure(error, shape) }
     }
 
-    /// Returns a note for a plain JSON login that has its password in another member too.
-    func staleMemberNote(for value: SecretBytes) -> String? {
-        guard let shape = try? shape, shape.variables.isEmpty, let member = try? shape.staleMembers(of: value).first
-        else { return nil }
-        return "the member \(member) has the password too, and a rotation leaves it stale. If it is a URL with "
-            + "the current login, 'conclave secret rotate \(name) --yes' makes it follow"
-    }
-
     /// Returns the administrator that the function names, or else the login's `masterarn`.
     func administrator(of login: DatabaseLogin) async throws -> AdministratorLogin? {
         if let name = try shape.administrator {
