@@ -44,6 +44,27 @@ struct RotationView: Encodable {
         }
     }
 
+    struct Binding: Encodable {
+        let engine: String
+        let server: String
+        let user: String
+        let tls: String?
+        let administrator: String?
+
+        init(_ login: BoundLogin) {
+            (engine, server, user) = (login.engine.rawValue, login.server.description, login.user)
+            (tls, administrator) = (login.tls?.rawValue, login.administrator)
+        }
+
+        var summary: String {
+            [
+                "\(engine) at \(server)", "user \(user)", tls.map { "TLS \($0)" },
+                administrator.map { "administrator \($0)" },
+            ]
+            .compactMap { $0?.asOneLine }.joined(separator: ", ")
+        }
+    }
+
     let name: String
     let state: RotationReport.State
     let function: String?
@@ -78,7 +99,14 @@ struct RotationView: Encodable {
     let lockedOut: Bool?
     /// The raw value of a ``LockoutCause``.
     let lockoutCause: String?
-    /// The version from before the writes that have led to a lockout.
+    /// Nil unless the rotation is bound to a login.
+    let bound: Bool?
+    /// Nil unless the caller may also read that login.
+    let boundLogin: Binding?
+    /// Nil unless the current value holds another login than the bound one.
+    let loginDiffers: Bool?
+    let differingParts: [String]?
+    /// The version from before the writes that have led to a lockout, or to another login.
     let rollbackVersionId: String?
     /// The notes of the last successful rotation; nil if it has none.
     let notes: [String]?
@@ -109,6 +137,10 @@ struct RotationView: Encodable {
         switchingOver = json["SwitchingOver"] == nil ? nil : true
         lockedOut = json["LockedOut"] == nil ? nil : true
         lockoutCause = json["LockoutCause"]?.text
+        bound = json["Bound"] == nil ? nil : true
+        boundLogin = json["BoundLogin"].flatMap { BoundLogin($0) }.map(Binding.init)
+        loginDiffers = json["LoginDiffers"] == nil ? nil : true
+        differingParts = json["DifferingParts"] == nil ? nil : json.list("DifferingParts").compactMap(\.text)
         rollbackVersionId = json["RollbackVersionId"]?.text
         notes = json["Notes"] == nil ? nil : json.list("Notes").compactMap(\.text)
         remainingSessions = json["RemainingSessions"]?.text
@@ -133,12 +165,13 @@ struct RotationView: Encodable {
     }
 
     /// Whether `idle` would read as an all-clear. After a recovery, it is followed by the login's verdict.
-    private var hidesIdle: Bool { state == .idle && lockedOut != nil && login == nil }
+    private var hidesIdle: Bool { state == .idle && (lockedOut ?? loginDiffers) != nil && login == nil }
 
     private var stateDescription: String {
         let step = step ?? ""
         return switch state {
         case .idle where lockedOut != nil: "locked out"
+        case .idle where loginDiffers != nil: "login differs"
         case .waiting: "waiting: no runner has fetched \(step) yet"
         case .running: "running: \(step), on the runner '\(runner ?? "")'"
         case .failing: "failing: try \(failures) ended at \(step)"
@@ -161,7 +194,8 @@ struct RotationView: Encodable {
     private var stateWithNotes: String {
         let words: [String?] = [
             hidesIdle ? nil : state.rawValue, dormant.map { _ in "dormant" }, holdReason.map { _ in "held" },
-            login.map { "login \($0)" }, lockedOut.map { _ in "locked out" }, loginCheck.map { "login check \($0)" },
+            login.map { "login \($0)" }, lockedOut.map { _ in "locked out" },
+            loginDiffers.map { _ in "login differs" } ?? loginCheck.map { "login check \($0)" },
         ]
         return words.compactMap { $0 }.joined(separator: ", ")
     }
@@ -177,10 +211,22 @@ struct RotationView: Encodable {
             "applications cannot log in. \(RotationWaiter.refusalAdvice(for: name, rollbackVersion: rollbackVersionId))"
     }
 
+    private var differenceDescription: String? {
+        guard loginDiffers != nil else { return nil }
+        let parts = (differingParts ?? []).compactMap(BoundLogin.Part.init)
+        let undo = rollbackVersionId.map {
+            "Undo the write with 'conclave secret rollback \(name) --to=\($0.asOneLine.asShellWord)'"
+        }
+        return "the value has another \(parts.labels), so it is not rotated. \(undo ?? "Put the former login back"), "
+            + "or confirm a new plan with 'conclave secret rotate \(name)'."
+    }
+
     var text: String {
         let fields: [(String, String?)] = [
             ("state", stateDescription), ("locked out", lockoutDescription), ("held", holdReason), ("login", login),
-            ("login check", loginCheck), ("function", function),
+            ("login check", loginCheck), ("login differs", differenceDescription),
+            ("bound to", boundLogin?.summary ?? bound.map { _ in "a login that you may not read" }),
+            ("function", function),
             ("schedule", schedule), ("followers", followers?.joined(separator: ", ")),
             ("last rotated", lastRotated), ("login worked", lastLogin),
             ("warning", remainingSessions.map { "open sessions may remain: \($0)" }),
@@ -201,7 +247,7 @@ struct RotationView: Encodable {
         if lockedOut != nil { return .bad }
         // Check `failures`, not the state: a failing rotation is `waiting` or `running` during each retry.
         if failures > 0, state != .paused { return .bad }
-        if dormant != nil || holdReason != nil { return .warning }
+        if dormant != nil || holdReason != nil || loginDiffers != nil { return .warning }
         if let login { return login == "refused" ? .bad : .warning }
         if loginCheck != nil { return .warning }
         return switch state {

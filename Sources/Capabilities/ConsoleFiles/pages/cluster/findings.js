@@ -23,6 +23,7 @@ const FIXES = {
   "rotation-lockout": ["Fix the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-failing": ["Fix the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-overdue": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
+  "rotation-login-differs": ["Fix the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-login-refused": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-login-unchecked": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-secret-missing": ["Open the rotation", "conclave:DescribeRotation", "rotation"],

@@ -42,6 +42,7 @@ function findingsOf(secret) {
   const isExpiring = end > seconds && end < seconds + NOTICE_SECONDS;
   return [
     isLoginRefused(secret) && finding("rotation-lockout", "The database refuses the current password, so applications cannot log in.", { severity: "critical" }),
+    secret.RotationLoginDiffers && finding("rotation-login-differs", "The secret is not rotated, because it has another login than the rotation was set up with."),
     isFailing && finding("rotation-failing", "The rotation fails, so the secret keeps its old value.", { since: failingSince }),
     !isFailing && isOverdue && finding("rotation-overdue", "The rotation is overdue.", { since: secret.NextRotationDate }),
     end <= seconds && finding("secret-expired", "The secret has expired.", { since: end }),

@@ -10,7 +10,7 @@ const CALLS_AT_ONCE = 4;
 const ROWS_AT_ONCE = 100;
 
 /** The members of DescribeRotation that SearchSecrets has too, there with the prefix "Rotation". */
-const STATE_MEMBERS = ["State", "FailingSince", "LockedOut", "LockoutCause", "Login", "LoginCheck"];
+const STATE_MEMBERS = ["State", "FailingSince", "LockedOut", "LockoutCause", "Login", "LoginCheck", "LoginDiffers"];
 
 /** Converts a result of SearchSecrets to the form of DescribeRotation. */
 export const asRotation = (secret) => ({ ...secret, ...Object.fromEntries(STATE_MEMBERS.map((member) => [member, secret[`Rotation${member}`]])) });

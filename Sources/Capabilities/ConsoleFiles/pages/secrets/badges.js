@@ -33,6 +33,7 @@ export function rotationBadge(secret) {
   if (isLoginRefused(secret)) return badge("Login refused", "bad");
   if (state === "paused") return badge(...UNDER_WAY.paused);
   if (!secret.RotationEnabled || state === "off") return undefined;
+  if (secret.RotationLoginDiffers) return badge("Login differs", "warn");
   if (state === "failing" || secret.RotationFailingSince) return badge("Rotation failing", "bad");
   if (secret.ClusterPaused) return badge("All rotations paused", "warn");
   if (secret.RotationLoginCheck === "failed") return badge("Login check failed", "warn");

@@ -32,7 +32,7 @@ const EVENTS = {
   testFailed: ["Check failed", "bad"],
 };
 
-const isLoginInDoubt = ({ LockedOut, Login, LoginCheck }) => LockedOut || Login || LoginCheck;
+const isLoginInDoubt = ({ LockedOut, Login, LoginCheck, LoginDiffers }) => LockedOut || Login || LoginCheck || LoginDiffers;
 
 export async function rotationTab(secret) {
   const draw = (rotation) => [notices(secret, rotation), settingsCard(secret, rotation), rotation.Events.length > 0 && logCard(rotation)];
@@ -73,6 +73,12 @@ function checkButton(secret, rotation) {
 
 const rotationLink = (name) => link(name, "secrets", name, "rotation");
 
+function boundLogin(login) {
+  if (!login) return "A login that you may not read";
+  const details = [login.Engine, login.Tls !== "default" && `TLS ${login.Tls}`, login.Administrator && `administrator ${login.Administrator}`];
+  return [`${login.User} at ${login.Server}`, h("small", details.filter(Boolean).join(", "))];
+}
+
 function settingsCard(secret, rotation) {
   if (rotation.Owner) return card("Rotation", [], h("p", "This URL rotates with ", rotationLink(rotation.Owner), ", which has the same database login."));
   const { RotationLambdaARN: functionARN, RotationRules: rules } = rotation;
@@ -100,6 +106,7 @@ function settingsCard(secret, rotation) {
     State: stateBadge(rotation),
     Schedule: [inWords(rules), rules?.Duration && h("small", `within ${count(parseInt(rules.Duration), "hour")}`)],
     "Last rotated": moment(rotation.LastRotatedDate) ?? "Never",
+    "Bound to": rotation.Bound && boundLogin(rotation.BoundLogin),
     "Login last worked": moment(rotation.LastLoginDate),
     "Next rotation": !rotation.VersionId && secret.isEditable && moment(rotation.NextTryDate),
     "Next rotation by": !rotation.Events && moment(rotation.NextRotationDate),
@@ -126,7 +133,16 @@ function undoButton(secret, MoveToVersionId) {
   return changeButton("Undo the change", () => secrets("UpdateSecretVersionStage", move), "The earlier version is current again.", { needs });
 }
 
-function loginNotice(secret, { LockedOut, LockoutCause, Login, LoginCheck, RollbackVersionId }) {
+function differenceNotice(secret, { DifferingParts = ["login"], RollbackVersionId }) {
+  const parts = DifferingParts.map((part) => (part === "tls" ? "TLS mode" : part)).join(" and ");
+  const advice = h("p", "Put the former login back. If the change is right, confirm a new plan.");
+  const plan = button("Plan again", () => openSetup(secret.ARN), { needs: ["secretsmanager:RotateSecret", secret.ARN] });
+  const actions = secret.isEditable && h(".row", RollbackVersionId && undoButton(secret, RollbackVersionId), plan);
+  return notice("warn", `The secret is not rotated, because it has another ${parts} than the rotation was set up with.`, advice, actions);
+}
+
+function loginNotice(secret, rotation) {
+  const { LockedOut, LockoutCause, Login, LoginCheck, RollbackVersionId } = rotation;
   if (LockoutCause === "unfinished") return notice("bad", "Applications cannot log in until a rotation finishes.");
   if (LockedOut || Login === "refused") {
     const advice = h("p", "Make the version with the database's password current. Or set the current password in the database, and check the login.");
@@ -134,6 +150,7 @@ function loginNotice(secret, { LockedOut, LockoutCause, Login, LoginCheck, Rollb
     return notice("bad", "The database refuses the current password, so applications cannot log in.", advice, undo);
   }
   if (LoginCheck === "pending") return notice("", "The new current value is being checked.");
+  if (rotation.LoginDiffers) return differenceNotice(secret, rotation);
   return (Login || LoginCheck) && notice("warn", "The current value is not known to log in.");
 }
 

@@ -12,6 +12,7 @@ export const conclave = {
     otherwise: "applied a file of grants",
   },
   ApproveAccessRequest: "approved {request}",
+  BindLogin: "confirmed the login that the rotation of {secret} changes",
   CheckStandby: "checked whether a standby region is ready",
   CompleteInvocation: "reported the result of a function",
   CompareSecretAccess: "checked who would gain access by a copy",

@@ -96,6 +96,7 @@ export const events = {
   RotationSucceeded: "rotated {secret}",
   RotationFailed: "could not rotate {secret}",
   RotationAbandoned: "abandoned the rotation of {secret}",
+  RotationLoginBound: "bound the rotation of {secret} to a login",
   TestRotationStarted: "started a rotation check of {secret}",
   TestRotationSucceeded: "completed a rotation check of {secret}",
   TestRotationFailed: "could not complete a rotation check of {secret}",
