@@ -25,6 +25,13 @@ struct DatabaseURLTests {
         ("trilogy://app:pw@db/shop?useSSL=false", "mysql app pw db:3306 shop -"),
         ("jdbc:postgresql://db/shop?user=a@b&password=p%26w", "postgres a@b p&w db:5432 shop -"),
         ("jdbc:mariadb://db/shop?user=app&password=p%26+#w", "mariadb app p%26+#w db:3306 shop -"),
+        ("ecto://app:pw@db/shop", "postgres app pw db:5432 shop -"),
+        ("ecto://app:pw@db:3306/shop", "mysql app pw db:3306 shop -"),
+        ("psql://app:pw@db/shop", "postgres app pw db:5432 shop -"),
+        ("db+postgresql+psycopg://app:pw@db/shop", "postgres app pw db:5432 shop -"),
+        ("sqla+mysql://app:pw@db/shop", "mysql app pw db:3306 shop -"),
+        ("r2dbc:pool:postgresql://app:pw@db/shop", "postgres app pw db:5432 shop -"),
+        ("r2dbcs:mariadb://app:p%26w@db/shop", "mariadb app p&w db:3306 shop verify"),
         ("redis://:pw@cache/3", "valkey default pw cache:6379 - off"),
         ("valkeys://app:pw@cache:7", "valkey app pw cache:7 - verify"),
     ])

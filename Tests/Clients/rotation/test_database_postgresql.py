@@ -179,18 +179,34 @@ def test_nologin_clone_stays_disabled(database: Database) -> None:
     assert_fails(database, PAIR, current, "has NOLOGIN")
 
 
-def test_pg_hba_line_for_only_one_of_the_users_is_reported(database: Database, superuser: Login) -> None:
+def test_pg_hba_line_for_only_one_of_the_users_stops_a_new_pair(database: Database, superuser: Login) -> None:
     current = database.new_user()
     rules = database.folder / "hba.conf"
     user = current["username"]
     before = rules.read_text()
+
+    def check(lines: str) -> str:
+        rules.write_text(f"{lines}\n{before}")
+        return invoke_action(database, "check", PAIR, current, administrator=superuser)
+
+    one_user = f"host all {user} 10.0.0.0/8 md5"
+    difference = f"pg_hba.conf admits '{user}' but not '{user}_clone' in line 1"
     try:
-        rules.write_text(f"host all {user} 10.0.0.0/8 md5\n{before}")
-        rotate(
-            database, PAIR, current, f"names only one of '{user}' and '{user}_clone' in line 1", administrator=superuser
-        )
-        rules.write_text(f"host all {user} 10.0.0.0/8 md5\nhost all {user}_clone 10.0.0.0/8 md5\n{before}")
-        assert "Note" not in invoke_action(database, "check", PAIR, current, administrator=superuser)
+        assert check(one_user).startswith(f"The two users differ: {difference}")
+        for lines in [
+            f"{one_user}\nhost all {user}_clone 10.0.0.0/8 md5",
+            f"{one_user}\nhost shop all 0.0.0.0/0 md5",
+            f"host all +{user} 10.0.0.0/8 md5",
+            f"host dev {user} 10.0.0.0/8 md5",
+            "host sameuser all 10.0.0.0/8 md5",
+        ]:
+            assert "pg_hba" not in check(lines), lines
+        database.sql(f"CREATE DATABASE {user}")
+        current = current.with_changes(dbname=user)
+        assert difference in check("host sameuser all db.example.org md5")
+        assert "pg_hba" not in check("host samerole all 10.0.0.0/8 md5")
+        current = rotate(database, PAIR, rotate(database, PAIR, current.with_changes(dbname="shop")))
+        assert f"Note: {difference}" in check(one_user)
     finally:
         rules.write_text(before)
 
