@@ -69,7 +69,8 @@ struct RotatingSecret: Sendable {
 
     func currentValue() async throws -> SecretObject {
         guard let object = SecretObject(try await currentBytes().withoutByteOrderMark) else {
-            throw FunctionFailure.configuration("The secret does not hold a JSON object.")
+            throw FunctionFailure.configuration(
+                "The secret does not hold a JSON object. Store one, or remove JSON_KEY to replace the whole value.")
         }
         return object
     }
