@@ -22,6 +22,7 @@ const NODE_COMMAND = /(?<![^ '(])(conclave (?:(?![ '(]conclave ).)*?) --data-dir
 const FIXES = {
   "rotation-lockout": ["Fix the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-failing": ["Fix the rotation", "conclave:DescribeRotation", "rotation"],
+  "rotation-has-copies": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-overdue": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-login-differs": ["Fix the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-login-refused": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
