@@ -1,4 +1,5 @@
 import ByteCodec
+import RotationClient
 import Testing
 
 @testable import Operator
@@ -73,8 +74,10 @@ struct LoginWatchTests {
     }
 
     /// Ends the claimed invocation `key`, or else the waiting one.
-    private func answer(_ key: InvocationKey? = nil, error: String? = nil, text: String = "") throws {
-        let result = InvocationResult(isError: error != nil, text: error ?? text)
+    private func answer(_ key: InvocationKey? = nil, error: String? = nil, text: String = "", report: StepReport? = nil)
+        throws
+    {
+        let result = InvocationResult(isError: error != nil, text: error ?? text, report: report)
         try fixture.apply(.function(.completeInvocation(try key ?? claim(), nonce: 7, secret: nil, result)))
     }
 
@@ -109,6 +112,18 @@ struct LoginWatchTests {
         #expect(try codes() == ["rotation-lockout"])
         try answer()
         #expect(try codes().isEmpty && report().rotation.login == nil)
+    }
+
+    @Test(arguments: StepReport.Refusal.allCases + [nil], ["Other words.", refusal])
+    func `a report decides on a lockout whatever its message says`(refusal: StepReport.Refusal?, message: String) throws
+    {
+        var sent = StepReport(failedStage: .login)
+        sent.refusal = refusal
+        try test()
+        try answer(error: message, report: sent)
+        #expect(try codes().contains("rotation-lockout") == [.current, .disabledUser].contains(refusal))
+        let rotation = try report().rotation
+        #expect(try SecretRotation(decoding: rotation.encoded.span.bytes).events.last?.report == sent)
     }
 
     @Test func `writes that no runner checks raise nothing, hold nothing and keep the history`() throws {

@@ -16,13 +16,20 @@ WORKS = "The new password works."
 CHECKED = "Network: the server answers."
 
 
-def run_program(text: str, **environment: str) -> str:
+def program_output(text: str, **environment: str) -> dict:
     program = Path(executable()).with_name("conclave-database")
     done = subprocess.run([program], input=text, env=environment, capture_output=True, text=True, timeout=90)
     leaks_password = MARKER in done.stdout + done.stderr
     assert not leaks_password
-    message = json.loads(done.stdout)["message"]
-    assert done.returncode == (0 if message.startswith(("The new password", "Network: ")) else 1), message
+    output = json.loads(done.stdout)
+    assert (done.returncode, "FailedStage" in output["report"]) in ((0, False), (1, True)), output
+    return output
+
+
+def run_program(text: str, **environment: str) -> str:
+    output = program_output(text, **environment)
+    message = output["message"]
+    assert ("FailedStage" not in output["report"]) == message.startswith(("The new password", "Network: ")), message
     return message
 
 

@@ -1,3 +1,4 @@
+import RotationClient
 import Secrets
 import SeededRandom
 import State
@@ -91,6 +92,11 @@ extension LogGenerator {
         let claim = InvocationClaim(nonce: random.next(), receiptID: uniqueName(), runnerName: commonName())
         let result = InvocationResult(isError: chance(35), text: pick(["timeout", "Login failed: 28P01"]))
         try propose(95, .claimInvocation(key, claim, until: now.adding(milliseconds: 60_000)))
+        if secret != nil {
+            var reported = result
+            reported.sentReport = StepReport(parsing: result.text + " Note: a.", isError: result.isError)
+            try propose(40, .completeInvocation(key, nonce: claim.nonce, secret: secret, reported))
+        }
         try propose(90, .completeInvocation(key, nonce: claim.nonce, secret: secret, result))
     }
 }
