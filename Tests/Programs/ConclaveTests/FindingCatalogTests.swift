@@ -23,7 +23,7 @@ struct FindingCatalogTests {
         authority-rotation-stuck backup-unscheduled clock-jumped deletions-overdue failover-calls-refused
         personal-login-unscheduled rotation-failing rotation-lockout rotation-login-refused rotation-login-unchecked
         rotation-no-runner rotation-overdue rotation-secret-missing sessions-may-remain
-        value-not-rotated value-partly-rotated
+        login-copied rotation-has-copies value-not-rotated value-partly-rotated
         """
     private static let standbyOnly = """
         check-failed clocks-disputed cluster-is-copy cluster-reverted cluster-superseded disk-low no-leader

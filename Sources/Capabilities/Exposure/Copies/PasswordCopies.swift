@@ -116,7 +116,10 @@ struct PasswordCopies {
 
     private var users: [String] { login.user.map { [$0, DatabaseLogin.otherUser(than: $0)] } ?? [] }
 
-    private func evidence(of parts: LoginParts) -> Evidence {
+    private func evidence(of written: LoginParts) -> Evidence {
+        var parts = written
+        // The engine supplies the port that an address leaves out.
+        parts.engine = parts.engine ?? login.engine
         let namesUser = login.user.map(parts.namesUser) == true
         let namesServer = shape.isSameDatabase(parts, as: login)
         return Evidence(
