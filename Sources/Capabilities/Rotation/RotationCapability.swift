@@ -84,7 +84,7 @@ package struct RotationCapability: SimpleCapability {
     package func findings() async throws -> [Finding] {
         let findings = try await runBlocking {
             try rotationFindings.findings(at: WallClock.now, .now, hold: try gate.current?.currentHold())
-                + BindingFindings(store: node.store).findings(forOutdatedRunners: runners.outdatedRunnerNames())
+                + BindingFindings(store: node.store).findings(forOutdatedRunners: runners.outdatedRunners())
         }
         // Replicas provide the gate once the node has its services.
         return gate.current == nil ? findings : findings + (try await standbyRoleCheck.findings(node.services()))

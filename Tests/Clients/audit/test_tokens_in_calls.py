@@ -52,6 +52,7 @@ OWN_MEMBERS = {
     "AbandonRotation DescribeRotation RetryRotation": "SecretId!",
     "ApplyAccessGrant": "new!",
     "ApproveAccessRequest DenyAccessRequest EndAccessRequest": "RequestId!",
+    "BindLogin TestRotation": "SecretId! FunctionName Login!",
     "CheckStandby": "region",
     "CompareSecretAccess": "Copies!",
     "CompleteInvocation": "Id! Payload Log",
@@ -85,7 +86,6 @@ OWN_MEMBERS = {
     "SearchAuditRecords": """principal secret action outcome request_id account access_request since until order
         principals[] secrets[] actions[] outcomes[] request_ids[] accounts[] access_requests[] next_token""",
     "SearchParameters SearchSecrets": "Text Prefix NextToken",
-    "TestRotation": "SecretId! FunctionName",
     "WatchSecrets": "SecretIds[] Prefixes[] ParameterNames[] ParameterPaths[] Cursor",
 }
 USUAL = {
@@ -104,6 +104,7 @@ USUAL = {
     "Questions": [{"Action": "secretsmanager:GetSecretValue", "Resource": "shop/db"}],
     "RotationRules": {"ScheduleExpression": "rate(1 day)", "Duration": "1h"},
     "PasswordSettings": {"EXCLUDE_CHARACTERS": "a"},
+    "Login": {"Engine": "postgres", "Server": "db.invalid", "User": "app", "Tls": "off", "Administrator": "shop/db"},
     "SupportsLoginShapes": True,
 }
 

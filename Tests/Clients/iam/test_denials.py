@@ -378,7 +378,7 @@ OTHERS = {
         DescribeSecret GetRandomPassword GetResourcePolicy ListResourcePolicies ListSecretVersionIds ListSecrets ValidateResourcePolicy""",
     "conclave": """
         CheckStandby CompareSecretAccess ConfirmRevocation DescribeBackups DescribeRotationSchedule ListRunners ListSeals PlanRotation
-        DescribeFunctionRole DescribeGrantPolicy
+        BindLogin DescribeFunctionRole DescribeGrantPolicy
         ApplyAccessGrant DescribePerson EditPolicyGrant ListExposedValues PlanAccessGrants
         DeleteAccessGrant ListAccessGrants PutAccessGrant ListRequestableAccess ListRequestableNames DescribeOwnAccess
         ApproveAccessRequest CreateAccessRequest DenyAccessRequest EndAccessRequest ListAccessRequests

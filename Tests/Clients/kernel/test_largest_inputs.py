@@ -30,6 +30,11 @@ CONCLAVE_INPUTS = {
     "RetryRotation": lambda stock: {"SecretId": stock.secret},
     "DescribeRotation": lambda stock: {"SecretId": stock.secret},
     "TestRotation": lambda stock: {"SecretId": stock.secret, "FunctionName": stock.function},
+    "BindLogin": lambda stock: {
+        "SecretId": stock.secret,
+        "FunctionName": stock.function,
+        "Login": {"Engine": "postgres", "Server": "a" * 253, "User": "_clone" * 341, "Administrator": stock.secret},
+    },
     "PlanRotation": lambda stock: {
         "SecretId": stock.secret,
         "Member": text(512),

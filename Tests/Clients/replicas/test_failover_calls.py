@@ -49,6 +49,7 @@ SECRET_OPERATIONS = {
         ],
         {},
     ),
+    "conclave:BindLogin": {"Login": {"Engine": "postgres", "Server": "db.invalid", "User": "app"}},
     "DeleteSecret": {"ForceDeleteWithoutRecovery": True},
     "PutSecretValue": {"SecretString": "x", "ClientRequestToken": new_token()},
     "UpdateSecretVersionStage": {"VersionStage": "x"},

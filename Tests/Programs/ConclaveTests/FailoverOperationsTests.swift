@@ -23,7 +23,7 @@ struct FailoverOperationsTests {
     @Test func `only the listed operations accept failover calls`() {
         let namesByService = [
             "conclave": """
-            AbandonRotation ApplyAccessGrant ApproveAccessRequest CompareSecretAccess ConfirmRevocation
+            AbandonRotation ApplyAccessGrant ApproveAccessRequest BindLogin CompareSecretAccess ConfirmRevocation
             CreateAccessRequest DeleteAccessGrant
             DenyAccessRequest DescribeOwnAccess DescribeRotation DescribeRotationSchedule DescribeSignIn EditPolicyGrant
             EndAccessRequest EndConsoleSession EndSignInSessions ExplainAccess GetStatus

@@ -19,7 +19,9 @@ struct ItemGateTests {
             GetSessionToken ListAccessRequests ListMissingRights ListRequestableAccess RenewConsoleSession
             """
         let comparisons = "CompareSecretAccess"
-        let listed = [comparisons, readers, scansAndWatches, withoutItems].flatMap {
+        // `Authorizer.write` applies the gate.
+        let writers = "BindLogin"
+        let listed = [comparisons, readers, writers, scansAndWatches, withoutItems].flatMap {
             $0.split(whereSeparator: \.isWhitespace)
         }
         let found = Conclave.services.flatMap { service in

@@ -12,11 +12,14 @@ struct ShippedServicesTests {
     }
 
     @Test
-    func `only operations on sessions, requests and policy grants, and those that filter authorize themselves`() {
+    func
+        `only operations on sessions, requests, bindings and policy grants, and those that filter authorize themselves`()
+    {
         let deciding = operations { $0.isSelfAuthorizing && !($0 is any ReadOperation.Type) }
         #expect(
             deciding == [
-                "conclave:ApproveAccessRequest", "conclave:CompareSecretAccess", "conclave:ConfirmRevocation",
+                "conclave:ApproveAccessRequest", "conclave:BindLogin", "conclave:CompareSecretAccess",
+                "conclave:ConfirmRevocation",
                 "conclave:CreateAccessRequest",
                 "conclave:DenyAccessRequest",
                 "conclave:DescribeFunctionRole", "conclave:DescribeGrantPolicy", "conclave:DescribeOwnAccess",
@@ -62,7 +65,7 @@ struct ShippedServicesTests {
         // The reads among these propose nothing, so they always wait.
         let namesByService = [
             "conclave": """
-            AbandonRotation ApplyAccessGrant ApproveAccessRequest CompleteInvocation CreateAccessRequest
+            AbandonRotation ApplyAccessGrant ApproveAccessRequest BindLogin CompleteInvocation CreateAccessRequest
             DeleteAccessGrant DenyAccessRequest DescribeOwnAccess EditPolicyGrant EndAccessRequest EndConsoleSession
             EndSignInSessions ListAccessRequests ListRequestableAccess PutAccessGrant RetryRotation TestRotation
             """,

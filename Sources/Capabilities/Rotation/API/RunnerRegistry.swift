@@ -86,12 +86,12 @@ package final class RunnerRegistry: Component {
         }
     }
 
-    /// Returns the names of the runners of release 0.13.0 that poll this node.
-    func outdatedRunnerNames() -> [AccountID: [String]] {
+    /// Returns the runners of release 0.13.0 that poll this node.
+    func outdatedRunners() -> [AccountID: [Runner]] {
         let cutoff = ContinuousClock.now - Self.outdatedPeriod
         return lastPollTimes.withLock { timesByAccount in
             timesByAccount.mapValues { times in
-                Set(times.filter { $0.key.comparesLogins == nil && $0.value > cutoff }.map(\.key.name)).sorted()
+                times.filter { $0.key.comparesLogins == nil && $0.value > cutoff }.map(\.key)
             }.filter { !$0.value.isEmpty }
         }
     }

@@ -44,14 +44,23 @@ struct BindingFindings: Sendable {
             advice: advice, since: difference.since)
     }
 
-    /// - Parameter runners: The names of each account's runners that compare no logins.
-    func findings(forOutdatedRunners runners: [AccountID: [String]]) throws -> [Finding] {
+    /// Reports those of the runners that may get a step of a shared login.
+    func findings(forOutdatedRunners runners: [AccountID: [RunnerRegistry.Runner]]) throws -> [Finding] {
         guard !runners.isEmpty, try store.level() >= .v0_14 else { return [] }
-        let rotatingAccounts = try store.withIndex(RotationGroup.self) { index, _ in
-            Set(index.entries.keys.filter { $0.kind == .scheduled || $0.kind == .unscheduled }.map(\.account))
+        let functions = try store.withIndex(RotationFunctionGroup.self) { index, txn in
+            try index.entries.keys.map(\.source).filter { source in
+                guard source.region == store.scope.region, runners[source.key.account] != nil else { return false }
+                let handler = try store.rotations.function(of: source, in: txn)?.content.handler
+                return handler.flatMap(DatabaseFunctionKind.init)?.isShared == true
+            }.map(\.key)
         }
-        return runners.filter { rotatingAccounts.contains($0.key) }.flatMap { account, names in
-            names.map { name in
+        return runners.flatMap { account, runners in
+            let names = Set(functions.filter { $0.account == account }.map(\.name))
+            let affected = runners.filter { runner in
+                guard let served = runner.functions, !runner.hasMoreFunctions else { return !names.isEmpty }
+                return !names.isDisjoint(with: served)
+            }
+            return Set(affected.map(\.name)).sorted().map { name in
                 Finding(
                     RotationFindingCode.rotationRunnerOutdated, subject: "runner '\(name)' of account \(account)",
                     owner: .account(account),
