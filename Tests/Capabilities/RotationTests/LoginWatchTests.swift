@@ -13,90 +13,12 @@ import Testing
 @testable import StateSupport
 
 /// The check that follows a write by hand, and the lockout that follows a refused login.
-struct LoginWatchTests {
-    private static let function = arn(ofFunction: "f")
-    private static let refusal = "Login failed: AWSCURRENT at db:5432: password authentication failed"
-    private let fixture: StoreFixture
+struct LoginWatchTests: LoginScenario {
+    let fixture: StoreFixture
 
-    private static func arn(ofFunction name: String) -> String {
-        "arn:aws:lambda:eu-north-1:123456789012:function:\(name)"
-    }
-
-    /// Creates the secret `s`, which a built-in database function rotates daily, starting tomorrow.
     init() throws {
         fixture = try StoreFixture()
-        try register("f", handler: "conclave.postgresql-single-user")
-        _ = try fixture.create("s", token: "first")
-        try apply(.rotate(function: Self.function, RotationRules(days: 1), .later(copy: nil)))
-    }
-
-    private func register(_ name: String, handler: String) throws {
-        var function = LambdaFunction(
-            FunctionARN(FunctionKey(account: StoreFixture.account, name: name), in: StoreFixture.scope))
-        function.content.handler = handler
-        try fixture.apply(.function(.putFunction(name: name, expectedRevision: nil, function.stored)))
-    }
-
-    private func apply(_ command: RotationCommand) throws {
-        #expect(try fixture.apply(.rotation(.of("s"), command)).failure == nil)
-    }
-
-    private func report() throws -> RotationReport {
-        try fixture.store.rotations.report(of: try #require(try fixture.record("s")))
-    }
-
-    private func findings() throws -> [Finding] {
-        let (monitor, start) = (RotationFindings(store: fixture.store), ContinuousClock.now)
-        _ = try monitor.findings(at: fixture.now, start)
-        return try monitor.findings(at: fixture.now, start + .seconds(600))
-    }
-
-    private func codes() throws -> [String] { try findings().map(\.code).sorted() }
-
-    private func write(_ version: String) throws { _ = try fixture.put("s", version) }
-
-    private func test(by function: String = Self.function) throws {
-        try apply(.test(function: function, copy: .of("copy\(fixture.index)", "v", in: "s")))
-    }
-
-    private func advance(milliseconds: Int64) throws {
-        fixture.now = fixture.now.adding(milliseconds: milliseconds)
-        for due in try fixture.store.rotations.dueCommands(by: fixture.now, limit: 10) {
-            try fixture.apply(due.command)
-        }
-    }
-
-    private func claim() throws -> InvocationKey {
-        let key = try #require(try report().invocation?.key)
-        let claim = InvocationClaim(nonce: 7, receiptID: "", runnerName: "r")
-        try fixture.apply(.function(.claimInvocation(key, claim, until: fixture.now.adding(days: 9))))
-        return key
-    }
-
-    /// Ends the claimed invocation `key`, or else the waiting one.
-    private func answer(_ key: InvocationKey? = nil, error: String? = nil, text: String = "", report: StepReport? = nil)
-        throws
-    {
-        let result = InvocationResult(isError: error != nil, text: error ?? text, report: report)
-        try fixture.apply(.function(.completeInvocation(try key ?? claim(), nonce: 7, secret: nil, result)))
-    }
-
-    private func performSteps(_ count: Int) throws {
-        for _ in 0..<count {
-            let rotation = try report().rotation
-            let run = try #require(rotation.run)
-            let key = try claim()
-            if run.step == .createSecret { _ = try fixture.put("s", run.token.rawValue, stages: ["AWSPENDING"]) }
-            if run.step == .finishSecret {
-                _ = try fixture.move("s", "AWSCURRENT", from: rotation.currentVersion?.rawValue, to: run.token.rawValue)
-            }
-            try answer(key)
-        }
-    }
-
-    private func lockOut() throws {
-        try write("wrong")
-        try answer(error: Self.refusal)
+        try setUp(everyDays: 1)
     }
 
     @Test func `a refused write is a lockout until its rollback passes`() throws {

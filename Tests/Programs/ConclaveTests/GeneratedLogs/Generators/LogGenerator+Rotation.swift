@@ -49,6 +49,12 @@ extension LogGenerator {
         now = now.adding(days: -2)
         try propose(90, .reschedule)
         now = now.adding(days: 2)
+        try propose(80, .checkLoginIfDue)
+        try runSteps(of: secret)
+        if chance(40) {
+            try submit(.deleteSecret(secret, .afterWindow(days: 7)))
+            try propose(90, .restoreSecret)
+        }
         try propose(50, .cancel)
         try propose(70, .abandon)
     }
