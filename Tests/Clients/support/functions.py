@@ -183,4 +183,5 @@ def receive(node: Any, function: str, *, wait: int = 0, receipt: str | None = No
         "WaitSeconds": wait,
         "Runner": "by-hand",
     }
+    members.setdefault("SupportsFollowers", True)
     return call(node, "ReceiveInvocations", **members, SupportsLoginShapes=True)["Invocations"]
