@@ -24,7 +24,7 @@ LARAVEL = {
     "DB_DATABASE": "shop",
     "DB_USERNAME": "app",
     "DB_PASSWORD": PASSWORD,
-    "MAIL_PASSWORD": PASSWORD,
+    "MAIL_PASSWORD": "another",
 }
 SPRING = {
     "spring.datasource.url": "jdbc:mariadb://db.invalid/shop",
@@ -35,7 +35,7 @@ SPRING = {
 
 def make_folder(sm, values):
     """Gives the folder a password of its own, since the same one in another folder would be a copy."""
-    return secret_cli.make_folder(sm, json.loads(json.dumps(values).replace(PASSWORD, PASSWORD + new_name())))
+    return secret_cli.make_folder(sm, json.loads(json.dumps(values).replace(PASSWORD, PASSWORD + new_name(""))))
 
 
 def plan(node, name, **options):

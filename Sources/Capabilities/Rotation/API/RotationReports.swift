@@ -39,7 +39,7 @@ enum DescribeRotation: SecretOperation {
                     try RotationStatus(of: record, hasDetails: true, gate: gate, at: call.now, in: $0)
                 }
             }
-            return try call.readOffloaded { [now = call.now] store in
+            return try call.readOffloaded(as: .query) { [now = call.now] store in
                 var status = try RotationStatus(of: record, hasDetails: true, gate: gate, at: now, in: store)
                 let isLogin = try store.rotations.rotatingLogin(of: record).shape != nil
                 let use = isLogin ? try loginUses.use(of: record.key, planned: nil) : LoginUse()

@@ -111,10 +111,10 @@ struct RotationSetup {
             if try await !client.lacksPermission("secretsmanager:GetSecretValue", on: metadata.arn) {
                 return try await requirePlan(function: answer == nil ? function : named)
             }
-        } catch let error as ClientFailure where error.code != nil && !error.isRetryable {
-            // For example, the value's KMS key is closed to the caller.
+        } catch let error as ClientFailure where isForced || error.code != nil && !error.isRetryable {
+            // The value's KMS key can be closed to the caller. And no failure of a search delays the answer to a leak.
         }
-        try refuseToEnd([], unreadableCount: try await countCopies())
+        try refuseToEnd([], unreadableCount: isForced ? (try? await countCopies()) ?? 0 : try await countCopies())
         return nil
     }
 
