@@ -122,7 +122,8 @@ package struct RotationWaiter {
         let steps = status.list("Events").filter { $0["VersionId"]?.text == version && $0["Kind"]?.text == "stepDone" }
         let start = steps.lastIndex { $0["Step"]?.text == "createSecret" } ?? 0
         var notes = StepNotes(ofSteps: steps[start...].map { StepReport(event: $0).notes })
-        // The node also reports a rotation that has brought no evidence.
+        // The node also reports the followers that were left behind, and a rotation that has brought no evidence.
+        notes.others += status.list("Notes").compactMap(\.text).filter { !notes.others.contains($0) }
         if let reason = status["RemainingSessions"]?.text { notes.sessions = .mayRemain(reason) }
         if notes.sessions == .noneLeft { notes.sessions = nil }
         let text = notes.text.dropFirst()

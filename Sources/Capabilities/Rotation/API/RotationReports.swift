@@ -145,7 +145,7 @@ struct RotationStatus: OutputStructure {
         self.hasDetails = hasDetails
         login = try LoginReport(of: report, at: now, in: store)
         if hasDetails {
-            followers = try FollowerReport(of: record, in: store)
+            followers = try FollowerReport(of: report, in: store)
             isPersonalLogin = try store.environment.read { txn in
                 try store.rotations.loginKind(of: report.rotation, in: txn) == .personal
             }
@@ -190,7 +190,7 @@ struct RotationStatus: OutputStructure {
         if let parts = rotation.loginDifference?.parts {
             json.array("DifferingParts", parts) { $0.string($1.rawValue) }
         }
-        let notes = rotation.lastRotationNotes
+        let notes = rotation.lastRotationNotes + (followers?.notes ?? [])
         if !notes.isEmpty { json.array("Notes", notes) { $0.string($1) } }
         // A replica has no record of the steps, and the primary region has the answer.
         if isPersonalLogin, rotation.lastRotatedAt != nil, report.state != .replica {

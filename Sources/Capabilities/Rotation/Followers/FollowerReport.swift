@@ -9,9 +9,23 @@ struct FollowerReport: Sendable {
     private let owner: String?
     /// Whether the owner has rotated, and its value is newer than the follower's.
     private var mayBeOutdated = false
+    /// Names the followers that the last rotation has not written. Its last step leaves no notes, since the rotation
+    /// ends as soon as the label moves.
+    let notes: [String]
 
-    init(of record: SecretRecord, in store: StateStore) throws {
-        followers = try store.rotations.followers(of: record).map(\.name.rawValue)
+    init(of report: RotationReport, in store: StateStore) throws {
+        let records = try store.rotations.followers(of: report.record)
+        followers = records.map(\.name.rawValue)
+        let token = report.rotation.lastRotationEvents.last?.token
+        let startedAt = report.rotation.events.first { $0.kind == .started && $0.token == token }?.at
+        notes = records.filter { follower in
+            guard let startedAt, let current = follower.version(labelled: .current) else { return false }
+            return current.createdAt < startedAt
+        }.map {
+            "\($0.name.rawValue) has not got the new login. Either the function may not write it, or it has a password "
+                + "of its own"
+        }
+        let record = report.record
         let found = try store.rotations.owner(ofFollower: record)
         owner = found?.record.name.rawValue
         guard let found, let own = record.version(labelled: .current), let rotatedAt = found.rotation.lastRotatedAt,

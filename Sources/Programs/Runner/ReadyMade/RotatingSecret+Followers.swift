@@ -18,52 +18,36 @@ extension RotatingSecret {
         "InvalidRequestException", "LimitExceededException", "ResourceNotFoundException",
     ]
 
-    /// Returns a note for each follower that keeps its value.
-    func updateFollowers() async throws -> [String] {
+    /// Skips a follower that cannot be written. The cluster reports it, from the follower's versions.
+    func updateFollowers() async throws {
         guard let shape = try? shape, let followers = shape.followers, let owner = ARN(secretID),
             owner.resource(after: "secret:").flatMap({ LoginFollowers.Secret($0) })?.name == followers.owner,
             let pending = try await pendingValue()
-        else { return [] }
+        else { return }
         let login = try login(in: pending)
-        var notes: [String] = []
         for follower in followers.secrets {
             let arn = follower.arn(partition: owner.partition, region: owner.region, account: owner.account)
-            var cause: String?
-            do { cause = try await update(follower: arn, to: login, shape) } catch let failure as FunctionFailure
+            do { try await update(follower: arn, to: login, shape) } catch let failure as FunctionFailure
                 where Self.lastingErrors.contains(failure.type)
-            {
-                // Nobody reads a secret that is gone.
-                cause = failure.type == "ResourceNotFoundException" ? nil : "of \(failure.type)"
-            }
-            if let cause { notes.append("\(follower.name) has not got the new login, because \(cause)") }
+            {}
         }
-        return notes
     }
 
-    /// Returns nil once the follower has the login, or else why it must keep its value.
-    private func update(follower arn: String, to login: DatabaseLogin, _ shape: LoginShape) async throws -> String? {
-        guard try await secrets.call("DescribeSecret", { $0.member("SecretId", arn) }).json?["DeletedDate"] == nil
-        else {
-            return "it is deleted"
-        }
+    /// Leaves a value alone that names another user or server, or has a password of its own.
+    private func update(follower arn: String, to login: DatabaseLogin, _ shape: LoginShape) async throws {
         for _ in 1...Self.attemptsMax {
             let answer = try await secrets.call("GetSecretValue") { $0.member("SecretId", arn) }
             guard let old = answer.value, let version = answer.json?["VersionId"]?.text,
-                let url = shape.followerURL(old.bytes, of: login)
-            else { return "it now names another user or server" }
-            guard let new = url.follower(of: login) else { return "its URL cannot hold that login" }
+                let url = shape.followerURL(old.bytes, of: login), let new = url.follower(of: login)
+            else { return }
             if new.hasSameBytes(as: old.bytes) {
-                if answer.json?.list("VersionStages").contains(where: { $0.text == Self.draftLabel }) == true {
-                    await removeDraftLabel(from: version, of: arn)
-                }
-                return nil
+                let isDraft = answer.json?.list("VersionStages").contains { $0.text == Self.draftLabel } == true
+                if isDraft { await removeDraftLabel(from: version, of: arn) }
+                return
             }
-            guard try await hasHadLogin(of: url, shape) else { return "it has a password of its own" }
-            if try await replace(version, of: arn, with: FetchedSecretValue(isText: old.isText, bytes: new)) {
-                return nil
-            }
+            guard try await hasHadLogin(of: url, shape) else { return }
+            if try await replace(version, of: arn, with: FetchedSecretValue(isText: old.isText, bytes: new)) { return }
         }
-        return "others keep changing it"
     }
 
     /// A follower that has missed rotations has the login of an earlier version.

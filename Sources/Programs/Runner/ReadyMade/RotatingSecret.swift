@@ -197,11 +197,10 @@ struct RotatingSecret: Sendable {
             } else if invocation.revisionPrefix != nil {
                 test = try await checkNotRevoked(strategy)
             }
-            let notes = try await secret.updateFollowers()
+            try await secret.updateFollowers()
             // The labels were read before the values, so this fails if a later edit would be lost.
             var result = try await secret.finish(replacing: versionIDs["AWSCURRENT"])
             result.report.workingLogins = test?.report.workingLogins ?? []
-            result.report.notes.others += notes
             return result
         }
     }
