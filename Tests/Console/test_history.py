@@ -206,8 +206,8 @@ def test_a_rotation_is_one_line_and_is_not_taken_back(window, node, sm, name):
     console = show(as_root(window(node).load()), name)
     assert_lines(console, "root changed KEY", "root created KEY", "root rotated DB", "root created DB")
     take_back(console, "rotated DB")
-    console.assert_text("This secret rotates")
-    expect(console.control("Open its Rotation tab", "link")).to_have_attribute("href", re.compile("DB/rotation$"))
+    console.assert_text("A function rotates this secret")
+    expect(console.control("Open the secret", "link")).to_have_attribute("href", re.compile("DB$"))
     console.press("Close")
     take_back(console, "created DB", "Delete secret")
     expect(console.control("Open the secret", "link")).to_have_attribute("href", re.compile("DB$"))
@@ -218,7 +218,7 @@ def test_a_rotation_is_one_line_and_is_not_taken_back(window, node, sm, name):
     rules = {"AutomaticallyAfterDays": 30}
     sm.rotate_secret(SecretId=key, RotationLambdaARN=register(node), RotationRules=rules, RotateImmediately=False)
     console.press("Take back")
-    console.assert_text("This secret rotates")
+    console.assert_text("A function rotates this secret")
     assert value_of(sm, key) == "second"
 
 

@@ -337,9 +337,11 @@ def test_rollback_is_confirmed_and_a_refused_login_is_never_green(console, node,
     console.assert_text("The check passed")
     console.follow("Versions")
     console.press(f"Make current {first}")
-    console.assert_text("the database's password does not change")
+    console.press("Make current")
+    console.assert_text("Nothing was saved", "another password")
     check_accessibility(console, "rollback")
     assert value_of(sm, secret) == working
+    console.tick("The database has this login already. Replace the current one.")
     console.press("Make current")
     console.assert_text("The database refuses the current password", "Login refused")
     console.assert_no_text("The check passed")
@@ -358,9 +360,6 @@ def test_rollback_is_confirmed_and_a_refused_login_is_never_green(console, node,
     console.press("Undo the change")
     console.assert_text("The check passed", "Rotates")
     assert value_of(sm, secret) == working
-    console.follow("Overview")
-    console.press("Edit value")
-    console.assert_text("the database's password does not change")
 
 
 def test_random_value_replaces_one_key(console, sm, name, runner):

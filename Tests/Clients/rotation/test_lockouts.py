@@ -192,7 +192,7 @@ def test_rollback_to_the_other_user_leaves_both_logins_working(own_node, databas
         login.cli("rotate", login.name, "--function", login.function, "--yes")
     in_use = login.read()
     login.rotate_until("setSecret")
-    login.cli("rollback", login.name)
+    login.cli("rollback", login.name, "--new-login")
     with login.runner():
         assert "conclave rotation abandon" in login.cli.refusal("rotate", login.name)
         assert database.accepts(in_use) and database.accepts(login.first)
@@ -217,17 +217,13 @@ def test_check_finds_an_unreported_lockout_and_confirms_a_repair_by_hand(own_nod
 
 
 @LONG
-def test_saved_file_rotates_and_storing_it_again_warns(own_node, database):
+def test_saved_file_rotates_and_storing_it_again_is_refused(own_node, database):
     login = RotatedLogin(own_node, database)
     saved = json.dumps(login.first, indent=2).replace("\n", "\r\n").encode("utf-8-sig")
     login.cli("set", login.name, typed=saved)
     with login.runner():
         login.cli("rotate", login.name, "--yes")
-        assert (
-            f"conclave secret rollback {login.name}"
-            in login.cli.attempt("set", login.name, typed=saved).stderr.decode()
-        )
-        login.cli("rollback", login.name)
+        assert "another password" in login.cli.refusal("set", login.name, typed=saved)
         assert database.accepts(login.read())
         login.write("member", "masterarn", "keeper")
         assert b"--kind postgresql-alternating-users" in login.cli.attempt("rotate", login.name).stderr

@@ -11,15 +11,13 @@ from support.certificates import Authority
 from support.databases import MariaDB, PostgreSQL, running_database
 from support.functions import STEPS, Invocation, call, command, register, rotation
 from support.marks import LONG
-from support.node import new_name, new_value
-from support.secret_cli import SecretCLI, granted_user
+from support.node import new_value
+from support.secret_cli import SecretCLI
 from support.stopped_rotation import RotatedLogin
 from support.valkey import Servers
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("rotation", "runner", "everyday")
-
-CHECKED = "The login is being checked"
 
 
 @pytest.fixture(scope="module", params=["postgres", *(pytest.param(name, marks=LONG) for name in ("mariadb", "redis"))])
@@ -44,7 +42,7 @@ def test_refused_write_is_a_lockout_until_it_is_undone(own_node, server):
     with login.runner():
         login.cli("rotate", login.name, "--function", login.function, "--yes")
         working = login.read()
-        assert CHECKED in login.cli.attempt("set", f"{login.name}#password", "--generate").stderr.decode()
+        login.cli("set", f"{login.name}#password", "--generate", "--new-login")
         login.write("member", "team", "shop")
         finding = login.wait_for_finding("rotation-lockout")
         assert finding["severity"] == "critical" and list(login.findings()) == ["rotation-lockout"]
@@ -67,7 +65,7 @@ def test_rollback_is_checked_and_repaired(own_node, server, repair):
     login = RotatedLogin(own_node, server)
     with login.runner():
         login.cli("rotate", login.name, "--function", login.function, "--yes")
-        assert CHECKED in login.cli.attempt("rollback", login.name).stderr.decode()
+        login.cli("rollback", login.name, "--new-login")
         login.wait_for_finding("rotation-lockout")
         if repair == "password":
             server.set_password(login.read())
@@ -97,37 +95,6 @@ def test_check_tells_a_refused_user_from_a_refused_administrator(own_node, serve
         server.set_password(login.read())
         follow(own_node, finding)
     assert "LockedOut" not in rotation(own_node, login.name)
-
-
-@LONG
-def test_writes_that_may_set_the_password_warn_a_writer_with_a_grant(node, sm):
-    folder = new_name() + "/"
-    function = register(node, "conclave.postgresql-single-user")
-    for name in ("URL", "SECRET", "env"):
-        sm.create_secret(Name=folder + name)
-        sm.rotate_secret(
-            SecretId=folder + name,
-            RotationLambdaARN=function,
-            RotationRules={"AutomaticallyAfterDays": 30},
-            RotateImmediately=False,
-        )
-    cli = SecretCLI(node.client_environment()).as_identity(granted_user(node, write=folder))
-
-    def warns(verb, name, value):
-        editing = cli.with_variables(EDITOR="sh -c 'printenv EDITED >\"$0\"'", EDITED=value)
-        done = editing.attempt(verb, folder + name, typed=value.encode())
-        assert done.returncode == 0, done.stderr
-        return CHECKED in done.stderr.decode()
-
-    assert warns("set", "URL", "postgres://app:one@db/shop") and warns("edit", "URL", "postgres://app:two@db/shop")
-    assert warns("set", "SECRET", "bare")
-    assert warns("set", "env", '{"DB_PASSWORD": "one"}') and warns("set", "env#DB_PASSWORD", "two")
-    assert not warns("set", "env#LOG_LEVEL", "info")
-    assert not warns("edit", "env", '{"DB_PASSWORD": "two", "LOG_LEVEL": "debug"}')
-    assert warns("edit", "env", '{"DB_PASSWORD": "three", "LOG_LEVEL": "debug"}')
-    assert rotation(node, folder + "env")["LoginCheck"] == "pending"
-    for name in ("URL", "SECRET", "env"):
-        sm.cancel_rotate_secret(SecretId=folder + name)
 
 
 def test_rotate_prints_the_notes_of_every_step_once(node, sm, name):

@@ -147,20 +147,21 @@ class RotatedLogin:
             turn.end()
 
     def write(self, way, member, value):
-        """Changes one member. `put` is also what the console sends, and `rollback` undoes the last write."""
+        """Changes one member, even of the login. `rollback` undoes the last write."""
         name = self.secret_of(member)
         text = str(value) if self.shape == "password" else self.encode(self.read().with_changes(**{member: value}))
         secret = {"SecretId": name}
         if way == "whole" or (way == "member" and self.shape in ("url", "password")):
-            self.cli("set", name, typed=text.encode())
+            self.cli("set", name, "--new-login", typed=text.encode())
         elif way == "member":
             typed = value if isinstance(value, str) else json.dumps(value)
             key = self.variables[member] if self.shape == "members" else member
-            self.cli("set", f"{name}#{key}", "--force", typed=typed.encode())
+            self.cli("set", f"{name}#{key}", "--force", "--new-login", typed=typed.encode())
         elif way == "editor":
-            self.cli.with_variables(EDITOR="sh -c 'printenv EDITED >\"$0\"'", EDITED=text)("edit", name)
+            editing = self.cli.with_variables(EDITOR="sh -c 'printenv EDITED >\"$0\"'", EDITED=text)
+            editing("edit", name, "--new-login")
         elif way == "rollback":
-            self.cli("rollback", name)
+            self.cli("rollback", name, "--new-login")
         elif way == "put":
             self.client.put_secret_value(**secret, SecretString=text)
         elif way == "update":
