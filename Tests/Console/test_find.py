@@ -245,6 +245,31 @@ def test_list_works_with_only_list_or_only_read_permission(window, user, sample_
 
 
 @LONG
+def test_needed_secret_is_deleted_only_with_its_rotation_which_a_restore_resumes(console, node, sm, name):
+    keeper, login = (sm.create_secret(Name=f"{name}/{leaf}")["Name"] for leaf in ("keeper", "login"))
+    variables = {"LOGIN_SHAPE": "url", "ADMIN_SECRET": keeper}
+    function = register(node, "conclave.postgresql-alternating-users", variables=variables)
+    rules = {"AutomaticallyAfterDays": 30}
+    sm.rotate_secret(SecretId=login, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False)
+    console.load("secrets", folder=f"{name}/").sign_in()
+    console.tick(f"Select {keeper}")
+    console.press("Delete selected", "Schedule deletion")
+    console.assert_text(f"for the rotation of {login}.")
+    console.press("Cancel")
+    console.tick(f"Select {login}")
+    console.press("Delete selected", "Schedule deletion")
+    console.assert_text("Scheduled 2 secrets for deletion.")
+
+    console.tick("Show deleted")
+    console.tick(f"Select {keeper}")
+    console.tick(f"Select {login}")
+    console.press("Restore selected", "Restore")
+    console.assert_text("Restored 2 secrets.")
+    assert sm.describe_secret(SecretId=login)["RotationEnabled"]
+    sm.cancel_rotate_secret(SecretId=login)
+
+
+@LONG
 def test_bulk_tag_delete_and_restore_report_each_failure(console, sm, user, name):
     names = [f"{name}/{leaf}" for leaf in "abc"]
     arns = [sm.create_secret(Name=each, Tags=[{"Key": "old", "Value": "1"}])["ARN"] for each in names]

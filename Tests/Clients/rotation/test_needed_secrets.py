@@ -7,7 +7,7 @@ import json
 import pytest
 
 from support.findings import status
-from support.functions import command, register, rotation
+from support.functions import call, command, register, rotation
 from support.keys import SHORT
 from support.marks import LONG
 from support.node import new_name, new_value
@@ -48,6 +48,18 @@ def test_administrator_is_kept_by_the_command_and_reported_after_a_raw_deletion(
     assert not findings(node, name)
     cli("delete", name)
     cli("delete", keeper)
+
+
+@LONG
+def test_owner_is_kept_until_its_follower_is_deleted(node, sm):
+    folder, url = new_name() + "/", f"postgres://app:{new_value()}@db/shop"
+    owner, follower = (sm.create_secret(Name=folder + key, SecretString=url)["Name"] for key in ("URL", "DIRECT_URL"))
+    variables = call(node, "PlanRotation", SecretId=owner)["Function"]["Variables"]
+    schedule(sm, owner, register(node, "conclave.postgresql-single-user", variables=variables))
+    cli = SecretCLI(node.client_environment())
+    assert f"its rotation also rotates {follower}." in cli.refusal("delete", owner)
+    cli("delete", follower)
+    cli("delete", owner)
 
 
 def test_only_the_command_turns_a_rotation_on_again_and_a_grant_is_enough(node, sm):
