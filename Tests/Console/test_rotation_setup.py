@@ -253,19 +253,29 @@ def test_member_and_copies_are_asked_about_only_when_needed(console, sm, name, d
     first, other = new_login(database), new_login(database)
     members = {"DATABASE_URL": url_of(first), HOSTILE: url_of(other), "LOG_LEVEL": "info"}
     sm.create_secret(Name=f"{name}/env", SecretString=json.dumps(members))
-    sm.create_secret(Name=f"{name}/DIRECT_URL", SecretString=url_of(first))
+    sm.create_secret(Name=(copy := f"{new_name()}/DIRECT_URL"), SecretString=url_of(first))
     open_dialog(console, f"{name}/env")
     expect(console.control("Login", "combobox")).to_contain_text(HOSTILE)
     expect(console.page.locator("#planted")).to_have_count(0)
     console.choose("Login", "DATABASE_URL")
     console.press("Show the plan")
-    console.assert_text("Copies of the password would stop working.", f"{name}/DIRECT_URL")
+    console.assert_text("Copies of the login would stop working.", copy)
     check_accessibility(console, "setup-copies")
-    console.tick("Rotate although the copies stop working")
+    console.enter("Not a copy", copy)
     console.press("Show the plan", "Save and rotate")
     rotated = json.loads(wait_for_rotation(console, sm, f"{name}/env", json.dumps(members)))
     assert database.accepts(login_in(rotated["DATABASE_URL"], first))
     assert {**rotated, "DATABASE_URL": url_of(first)} == members
+
+
+def test_another_address_is_planned_only_once_it_is_confirmed(window, sm, name):
+    console, url = window(), f"postgres://app:{new_name('word-')}@127.0.0.1:1/shop"
+    sm.create_secret(Name=name, SecretString=json.dumps({"DIRECT_URL": url, "POOL_URL": url.replace(":1/", ":2/")}))
+    open_dialog(console, name)
+    console.assert_text("POOL_URL names 127.0.0.1:2", "Not a copy")
+    console.tick("127.0.0.1:2 is the same database, such as a pooler or a replica")
+    console.press("Show the plan")
+    console.assert_text("Also reached at", f"{name}#POOL_URL", "Save and rotate")
 
 
 def test_rotate_now_asks_about_another_login_and_about_copies(window, node, sm, name, database, runner):
