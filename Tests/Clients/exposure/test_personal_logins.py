@@ -227,7 +227,7 @@ def test_schedule_is_required_and_deletion_leaves_the_user(server, provider, dat
         with Session(database, read_login(client, scene.secret)) as session:
             restore, rotate = re.findall("'conclave ([^']*)'", command(server, "secret", "delete", scene.secret).stderr)
             assert command(server, *restore.split()).returncode == 0
-            wait_for_finding(server, UNSCHEDULED, scene.arn)
+            assert client.describe_secret(SecretId=scene.secret)["RotationEnabled"]
             assert command(server, *rotate.split()).returncode == 0 and not session.is_open()
         client.cancel_rotate_secret(SecretId=scene.secret)
         wait_for_finding(server, UNSCHEDULED, scene.arn)
