@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from support.audit import records, wait_for_records
-from support.functions import Invocation, call, command, receive, register, rotation, wait_for_event
+from support.functions import Invocation, call, command, receive, register, rotation, wait_for_event, zip_archive
 from support.keys import user
 from support.marks import LONG
 from support.node import executable, new_value
@@ -224,9 +224,9 @@ def test_the_rotation_outlasts_a_missing_runner_a_timeout_and_ctrl_c(node, cli, 
     wait_for_event(node, name, version, "succeeded")
 
 
-def test_set_and_edit_warn_during_a_rotation_and_rotate_reports_that_it_was_abandoned(node, cli, sm, name):
+def test_rotate_reports_that_a_write_has_abandoned_it(node, cli, sm, name):
     sm.create_secret(Name=name, SecretString="{}")
-    function = register(node)
+    function = register(node, "any", code=zip_archive({"bootstrap": "#!/bin/sh"}))
     assert cli.attempt("set", f"{name}#a", typed=b"1").stderr == b""
     with started(cli, "secret", "rotate", name, "--function", function) as process:
         run_steps(node, function, count=1)
@@ -235,6 +235,6 @@ def test_set_and_edit_warn_during_a_rotation_and_rotate_reports_that_it_was_aban
             cli.with_variables(EDITOR="sed -i s/2/3/").attempt("edit", name),
             cli.attempt("set", name, "--generate", "--force"),
         ):
-            assert done.returncode == 0 and b"a rotation was under way" in done.stderr
+            assert (done.returncode, done.stderr) == (0, b"")
         status, output = finish(process)
     assert status == 1 and "was abandoned" in output

@@ -10,33 +10,10 @@ import pytest
 from support.functions import register
 from support.marks import LONG
 from support.node import executable
+from support.owned_logins import OwnedLogin
 from support.secret_cli import SecretCLI, current_value, granted_user
 
 pytestmark = pytest.mark.about("import", "rotation")
-
-DATABASE = "conclave.postgresql-single-user"
-
-
-@pytest.fixture
-def rotating(node, sm):
-    """Returns a function that creates a rotating secret with these values, the oldest first."""
-    names = []
-
-    def create(name, *values, handler=DATABASE):
-        names.append(name)
-        sm.create_secret(Name=name)
-        sm.rotate_secret(
-            SecretId=name,
-            RotationLambdaARN=register(node, handler),
-            RotationRules={"AutomaticallyAfterDays": 30},
-            RotateImmediately=False,
-        )
-        for value in values:
-            sm.put_secret_value(SecretId=name, SecretString=value if isinstance(value, str) else json.dumps(value))
-
-    yield create
-    for name in names:
-        sm.cancel_rotate_secret(SecretId=name)
 
 
 def import_text(environment, kind, text, *options):
@@ -46,40 +23,42 @@ def import_text(environment, kind, text, *options):
     return done.returncode, " ".join((done.stdout + done.stderr).split())
 
 
-def test_old_file_leaves_the_rotating_secret_alone_and_imports_the_others(node, sm, name, rotating):
-    rotating(f"{name}/DATABASE_URL", "postgres://app:rotated@db/shop")
-    writer = SecretCLI(node.client_environment()).as_identity(granted_user(node, write=f"{name}/")).environment
+def test_old_file_leaves_the_rotating_secret_alone_and_imports_the_others(node, sm):
+    owned = OwnedLogin(node, "url")
+    writer = SecretCLI(node.client_environment()).as_identity(granted_user(node, write=owned.folder)).environment
     for level, options in (("info", []), ("debug", ["--overwrite"])):
-        text = f"DATABASE_URL=postgres://app:first@db/shop\nLOG_LEVEL={level}\n"
-        status, output = import_text(writer, "env", text, "--prefix", f"{name}/", *options)
-        assert status == 1 and "DATABASE_URL: is rotating" in output and "--overwrite" not in output
-        assert current_value(sm, f"{name}/LOG_LEVEL") == level
-    assert current_value(sm, f"{name}/DATABASE_URL") == "postgres://app:rotated@db/shop"
+        text = f"DB={owned.text(**owned.first)}\nLOG_LEVEL={level}\n"
+        status, output = import_text(writer, "env", text, "--prefix", owned.folder, *options)
+        assert status == 1 and "DB: is kept" in output and "--overwrite" not in output
+        assert current_value(sm, f"{owned.folder}LOG_LEVEL") == level
+    assert owned.value() == owned.text()
 
 
 @LONG
-def test_rotating_environment_says_how_to_change_its_other_members(node, sm, name, rotating):
-    rotating(name, {"DB_PASSWORD": "rotated", "LOG_LEVEL": "info"})
-    text = "DB_PASSWORD=first\nLOG_LEVEL=debug\n"
-    status, output = import_text(node.client_environment(), "env", text, "--secret", name, "--overwrite")
-    assert status == 1 and f"conclave secret set {name}#MEMBER" in output
-    assert json.loads(current_value(sm, name))["DB_PASSWORD"] == "rotated"
+def test_rotating_environment_gets_the_other_members_of_an_old_file(node):
+    owned = OwnedLogin(node, "members")
+    members = json.loads(owned.text(password=owned.first["password"], setting="second"))
+    text = "".join(f"{name}={value}\n" for name, value in members.items())
+
+    def import_file(*options):
+        return import_text(node.client_environment(), "env", text, "--secret", owned.name, *options)
+
+    status, output = import_file()
+    assert status == 1 and "--overwrite replaces it, but keeps its rotating login" in output
+    for options, setting in ((["--dry-run"], "first"), ([], "second")):
+        status, output = import_file("--overwrite", *options)
+        assert status == 0 and "not copied: its login" in output
+        assert json.loads(owned.value()) == json.loads(owned.text(setting=setting))
 
 
 @LONG
-@pytest.mark.parametrize("password, is_replaced", [("first", False), ("rotated", True), ("set by hand", True)])
-def test_json_login_is_replaced_with_a_warning_unless_its_password_is_an_old_one(
-    node, sm, name, rotating, password, is_replaced
-):
-    rotating(name, *({"host": "db", "password": old} for old in ("first", "second", "rotated")))
-    text = json.dumps({name: {"host": "moved", "password": password}})
-    status, output = import_text(node.client_environment(), "json", text, "--overwrite")
-    assert (status == 0) == (f"Warning: {name} rotates" in output) == is_replaced
-    assert ("moved" in current_value(sm, name)) == is_replaced
-
-
-@LONG
-def test_secret_of_another_function_is_replaced_with_a_warning(node, sm, name, rotating):
-    rotating(f"{name}/KEY", "first", "rotated", handler="conclave.generated")
-    status, output = import_text(node.client_environment(), "env", "KEY=first\n", "--prefix", f"{name}/", "--overwrite")
-    assert status == 0 and "KEY rotates" in output and current_value(sm, f"{name}/KEY") == "first"
+def test_secret_of_another_function_is_replaced_only_with_new_login(node, sm, name):
+    key = f"{name}/KEY"
+    sm.create_secret(Name=key, SecretString="rotated")
+    sm.rotate_secret(SecretId=key, RotationLambdaARN=register(node), RotateImmediately=False)
+    for options, expected in (([], (1, "rotated")), (["--new-login"], (0, "first"))):
+        status, _ = import_text(
+            node.client_environment(), "env", "KEY=first\n", "--prefix", f"{name}/", "--overwrite", *options
+        )
+        assert (status, current_value(sm, key)) == expected
+    sm.cancel_rotate_secret(SecretId=key)
