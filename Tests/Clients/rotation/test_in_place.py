@@ -139,7 +139,9 @@ def test_an_environment_changes_only_its_login_and_notices_a_new_copy(conclave, 
         return login_in(json.loads(folder["env"])["URL"], login)
 
     folder = Folder(conclave, {"env": environment(login)})
-    folder.rotate("env", "--admin", keeper(conclave, database), "--yes")
+    folder.rotate(
+        "env", "--admin", keeper(conclave, database), "--not-a-copy", folder.name + "env#MAIL_PASSWORD", "--yes"
+    )
     assert folder["env"] == environment(current()) and current() != login and database.accepts(current())
 
     folder["env"] = environment(current(), DIRECT_URL=url(current()))
@@ -225,7 +227,7 @@ def test_a_given_host_holds_only_while_the_url_keeps_its_address(conclave, datab
     assert "untested" in folder.rotate("URL", "--host", f"127.0.0.1:{database.port}", "--yes")
     assert database.accepts(login_in(folder["URL"], login).with_changes(host="127.0.0.1"))
     folder["URL"] = folder["URL"].replace("b.invalid", "c.invalid")
-    assert "server has changed" in folder.check("URL") and "--host" in folder.refusal("URL", "--yes")
+    assert "another server" in folder.check("URL") and "--host" in folder.refusal("URL", "--yes")
 
 
 @LONG

@@ -102,9 +102,7 @@ def test_values_of_siblings_stay_with_their_readers(node, sm):
 
 @LONG
 def test_each_refusal_names_its_remedy_and_registers_nothing(node, sm, cli):
-    keeper = make_folder(
-        sm, {"ok": URL.replace("app:", "keeper:"), "far": URL.replace("app:", "k:").replace("db.", "x.")}
-    )
+    keeper = make_folder(sm, {"ok": URL.replace("app:", "keeper:"), "far": "postgres://k:another@x.invalid/shop"})
     separate = {"DB_HOST": "db.invalid", "DB_PORT": "5432", "DB_USER": "app", "DB_PASS": PASSWORD}
     before = command(node, "function", "list").stdout
     receive(node, "any")
