@@ -17,6 +17,7 @@ final class LoginUseIndex: LoginUseSource {
 
     private let store: StateStore
     private let accounts = Mutex<[AccountID: AccountValues]>([:])
+    private let lastSearches = Mutex<[AccountValues.Search]>([])
 
     init(store: StateStore) { self.store = store }
 
@@ -36,17 +37,29 @@ final class LoginUseIndex: LoginUseSource {
     }
 
     func secretsWithDependants() throws -> Set<SecretKey> {
-        try update(within: nil) { account, values in
-            values.searches.values.filter { !$0.use.dependants.isEmpty }.compactMap(\.owner?.secretKey)
-                + values.namesWithOutdatedSearch.compactMap { SecretName($0) }.map {
+        try accounts.withLock { accounts in
+            try update(&accounts, within: nil)
+            let found = accounts.values.flatMap(\.searches.values).filter { !$0.use.dependants.isEmpty }
+            let failed = accounts.flatMap { account, values in
+                values.namesWithOutdatedSearch.compactMap { SecretName($0) }.map {
                     SecretKey(account: account, name: $0)
                 }
-        }.reduce(into: []) { $0.insert($1) }
+            }
+            return Set(found.compactMap(\.owner?.secretKey) + failed)
+        }
     }
 
-    /// Returns the searches that have found anything. After a start or a burst of writes they lag by a few calls.
+    /// Returns the searches that have found anything. It waits for no other caller, so after a start or a burst of
+    /// writes they lag by a few calls.
     func recentSearches() throws -> [AccountValues.Search] {
-        try update(within: Self.findingsWorkTime) { $1.searches.values.filter { !$0.use.copies.isEmpty } }
+        let searches = try accounts.withLockIfAvailable { accounts in
+            try update(&accounts, within: Self.findingsWorkTime)
+            return accounts.values.flatMap(\.searches.values).filter { !$0.use.copies.isEmpty }
+        }
+        return lastSearches.withLock {
+            $0 = searches ?? $0
+            return $0
+        }
     }
 
     func authorizeRead(of copy: PasswordCopy, _ call: Call) -> Bool {
@@ -59,17 +72,12 @@ final class LoginUseIndex: LoginUseSource {
         return true
     }
 
-    private func update<Item: Sendable>(within time: Duration?, select: (AccountID, AccountValues) -> [Item]) throws
-        -> [Item]
-    {
-        try accounts.withLock { accounts in
-            try noteChanges(in: &accounts, adding: [])
-            let deadline = time.map { ContinuousClock.now + $0 }
-            for account in Array(accounts.keys) { accounts[account]?.catchUp(until: deadline) }
-            let searchDeadline = time.map { ContinuousClock.now + $0 }
-            for account in Array(accounts.keys) { accounts[account]?.repeatSearches(until: searchDeadline) }
-            return accounts.flatMap(select)
-        }
+    private func update(_ accounts: inout [AccountID: AccountValues], within time: Duration?) throws {
+        try noteChanges(in: &accounts, adding: [])
+        let deadline = time.map { ContinuousClock.now + $0 }
+        for account in Array(accounts.keys) { accounts[account]?.catchUp(until: deadline) }
+        let searchDeadline = time.map { ContinuousClock.now + $0 }
+        for account in Array(accounts.keys) { accounts[account]?.repeatSearches(until: searchDeadline) }
     }
 
     private func noteChanges(in accounts: inout [AccountID: AccountValues], adding requested: Set<AccountID>) throws {
