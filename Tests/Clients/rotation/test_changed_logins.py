@@ -166,4 +166,5 @@ def test_only_force_ends_a_later_copy_and_names_it(conclave, database):
 
     assert copy.name in secret.rotate("--force")
     assert database.accepts(secret.read()) and not database.accepts(leaked)
-    wait_for(lambda: f"forced; ends={copy.name}" in str(records(conclave, "--action", "PlanRotation")), 30, "a record")
+    detail = f"'forcedToEnd': '{copy.name}'"
+    wait_for(lambda: detail in str(records(conclave, "--action", "PlanRotation")), 30, "a record")

@@ -111,7 +111,7 @@ enum PlanRotation: Operation {
         let plan = try await planner.plan()
         if input.isForced, plan.status == .unchanged, plan.copies.count + plan.unreadableCopyCount > 0 {
             let detail =
-                "forced; ends="
+                "forcedToEnd="
                 + plan.copySearch.use.dependantsOfManualRotation.prefix(CopySearchResult.listedCountMax).map(
                     \.description
                 ).joined(separator: ",")
