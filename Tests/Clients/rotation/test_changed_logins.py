@@ -166,5 +166,5 @@ def test_only_force_ends_a_later_copy_and_names_it(conclave, database):
 
     assert copy.name in secret.rotate("--force")
     assert database.accepts(secret.read()) and not database.accepts(leaked)
-    detail = f"'forcedToEnd': '{copy.name}'"
+    detail = f"'forcedToEnd': '{copy.name}#password'"
     wait_for(lambda: detail in str(records(conclave, "--action", "PlanRotation")), 30, "a record")
