@@ -124,11 +124,14 @@ def test_readers_agree_on_accepted_urls_and_refusals_quote_nothing(node, sm, lib
     rng = random.Random(seed)
     outcomes = Counter()
     disagreements = []
+    stored = []
     for url in (draw_url(rng) for _ in range(URLS_PER_SEED)):
-        # A name that no other folder has saves the plan from comparing them.
+        # An earlier URL could be a copy of this one.
+        while stored:
+            sm.delete_secret(SecretId=stored.pop(), ForceDeleteWithoutRecovery=True)
         folder = new_name("url")
         secret = f"{folder}/{folder}"
-        sm.create_secret(Name=secret, SecretString=url)
+        stored.append(sm.create_secret(Name=secret, SecretString=url)["ARN"])
         plan = call(node, "PlanRotation", SecretId=secret)
         if plan["Status"] != "ready":
             outcomes["refused"] += 1
@@ -143,12 +146,13 @@ def test_readers_agree_on_accepted_urls_and_refusals_quote_nothing(node, sm, lib
         outcomes["accepted"] += 1
         # The plan shows no password, but it lists a secret with the same password as a copy.
         copy = {"engine": "postgres", "host": "copy.example.org", "password": expected["password"]}
-        sm.create_secret(Name=f"{folder}/copy", SecretString=json.dumps(copy))
-        copies = call(node, "PlanRotation", SecretId=secret, AllowCopies=True)["Copies"]
+        stored.append(sm.create_secret(Name=f"{folder}/copy", SecretString=json.dumps(copy))["ARN"])
+        found = call(node, "PlanRotation", SecretId=secret)
+        copies = found["Copies"] + found["PossibleCopies"]
         server = urlsplit("//" + plan["Login"]["Server"])
         ours = {
             "user": plan["Login"]["User"],
-            "password": expected["password"] if copies == [f"{folder}/copy#password"] else "another password",
+            "password": expected["password"] if f"{folder}/copy#password" in copies else "another password",
             "host": server.hostname,
             "port": server.port,
             "dbname": plan["Login"].get("Database"),
