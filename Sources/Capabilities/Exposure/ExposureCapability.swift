@@ -4,6 +4,7 @@ package import Operator
 internal import Processes
 internal import Rotation
 package import State
+internal import Synchronization
 
 /// Finds the values that have to be changed: those that have leaked, and those that a person still knows.
 package struct ExposureCapability: SimpleCapability {
@@ -59,7 +60,8 @@ package struct ExposureCapability: SimpleCapability {
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] {
-        [
+        loginUses.services.withLock { $0 = services }
+        return [
             RotationAfterAccess(node: node, services: services, personalLogins: personalLogins),
             RotationAfterLostRight(node: node, services: services, list: personalLogins),
         ]
@@ -72,5 +74,5 @@ package struct ExposureCapability: SimpleCapability {
         }
     }
 
-    package func close() async {}
+    package func close() async { loginUses.services.withLock { $0 = nil } }
 }

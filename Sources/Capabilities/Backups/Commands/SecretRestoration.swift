@@ -90,6 +90,17 @@ final class SecretRestoration {
         }
     }
 
+    /// Gives the restored secret a new current value.
+    func addVersion(_ id: VersionID, _ value: (kind: ValueKind, bytes: SecretBytes), under material: KeyMaterial?)
+        throws
+    {
+        let now = WallClock.now
+        var update = UpdateSecret(secret: secretReference)
+        update.version = writes.writer.cipher.newVersion(
+            id, value, of: arn, at: now, under: material, by: SecretVersion.undoAuthor)
+        try writes.submit(.updateSecret(update), at: now)
+    }
+
     /// False if a client has given the partly restored secret another version or KMS key, or is deleting it.
     func canResume(_ partial: WholeSecret) -> Bool {
         let scope = ARNScope(partition: arn.partition, region: arn.region)

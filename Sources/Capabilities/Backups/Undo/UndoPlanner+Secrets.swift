@@ -15,6 +15,7 @@ extension UndoPlanner {
     /// Limits the versions of a recreated secret. They all get new dates, so none can be evicted for a day, and a full
     /// secret would refuse every write.
     static let unlabelledVersionsMax = 50
+    private static let ownersLoginNote = "it gets the current login of its owner"
     private static let defaultKeyNote = "its earlier value moves from a KMS key to the default key"
 
     func planSecret(_ target: SavedSecret, _ history: ItemHistory<SavedSecret>) throws -> ItemPlan {
@@ -77,7 +78,10 @@ extension UndoPlanner {
         let record = saved.secret.record
         let omittedVersions = Set(
             record.versions.filter { !$0.isLabelled }.dropLast(Self.unlabelledVersionsMax).map(\.id))
-        if let partial, try isComplete(partial, restoring: saved, omitting: omittedVersions) {
+        let follower = try record.version(labelled: .current).flatMap { version in
+            try followerValue(of: version, in: saved).flatMap { $0.hasNewerLogin ? (version.kind, $0.bytes) : nil }
+        }
+        if follower == nil, let partial, try isComplete(partial, restoring: saved, omitting: omittedVersions) {
             return ItemPlan(action: .leave)
         }
 
@@ -90,6 +94,7 @@ extension UndoPlanner {
         // A scheduled deletion disables the rotation, and replicas must be removed before any deletion.
         var notes = target.restoreNotes + beforeDeletion.restoreNotes.filter { !target.restoreNotes.contains($0) }
         notes += accessDifferences(of: saved, from: target)
+        if follower != nil { notes.append(Self.ownersLoginNote) }
         if hasNewKey, material == nil, !target.secret.labelledKeys.isEmpty { notes.append(Self.defaultKeyNote) }
         if saved.secret.undecryptableCount > 0 {
             notes.append(
@@ -112,6 +117,7 @@ extension UndoPlanner {
             restoration.omittedVersions = omittedVersions
             if hasNewKey { restoration.replacementKey = SecretRestoration.ReplacementKey(material: material) }
             if let partial { try restoration.resume(partial.secret) } else { _ = try restoration.run() }
+            if let follower { try restoration.addVersion(selection.newVersionID(), follower, under: material) }
         }
     }
 
@@ -199,7 +205,7 @@ extension UndoPlanner {
                     plan.restored.insert("value", at: 0)
                     newValue = (version.kind, replacement ?? bytes)
                     if kept != nil { plan.notes.append(Self.keptLoginNote) }
-                    if follower?.hasNewerLogin == true { plan.notes.append("it gets the current login of its owner") }
+                    if follower?.hasNewerLogin == true { plan.notes.append(Self.ownersLoginNote) }
                     if isFull { plan.evictedVersion = evictable?.id.rawValue }
                     if material == nil, target.secret.material(of: version.id) != nil {
                         plan.notes.append(Self.defaultKeyNote)

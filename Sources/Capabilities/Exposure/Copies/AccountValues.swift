@@ -131,6 +131,12 @@ struct AccountValues: Sendable {
             search.sources.insert(value.name[...])
             search.use.copies += candidate == row ? copies : try addingRotation(of: value, to: copies)
         }
+        if !logins.searches.isEmpty {
+            let listed = Set(search.use.copies.map(\.description))
+            search.use.copies += try unconfirmedMembers(at: row, shape, rotating).filter {
+                !listed.contains($0.description)
+            }
+        }
         if search.use.copies.contains(where: \.canFollow) {
             let followers = try store.rotations.followers(of: record).map(\.name.rawValue)
             for (index, copy) in search.use.copies.enumerated() {
@@ -139,6 +145,25 @@ struct AccountValues: Sendable {
         }
         search.use.copies.sort { ($0.isCertain ? 0 : 1, $0.description) < ($1.isCertain ? 0 : 1, $1.description) }
         return search
+    }
+
+    /// The login's own members that the next rotation may lock out. A set-up without addresses that has rotated has
+    /// put them through that already.
+    private func unconfirmedMembers(at row: CurrentValue.Row, _ shape: LoginShape, _ rotating: RotatingLogin) throws
+        -> [PasswordCopy]
+    {
+        guard shape.addresses != nil || !rotating.hasRotated, !shape.variables.isEmpty,
+            let own = try store.exposure.currentValue(at: row), let value = own.value
+        else { return [] }
+        let alternates = rotating.keepsCurrentLogin && (try? shape.read(value))?.engine != .valkey
+        return shape.unconfirmedMembers(in: value, alternates: alternates).filter {
+            !shape.isNotCopy(own.name, member: $0)
+        }.map {
+            var copy = PasswordCopy(
+                name: own.name, arn: own.arn, member: $0, age: rotating.keepsCurrentLogin ? .previous : .current)
+            (copy.isCertain, copy.obstacle) = (true, .unconfirmedMember)
+            return copy
+        }
     }
 
     private func addingRotation(of value: CurrentValue, to copies: [PasswordCopy]) throws -> [PasswordCopy] {

@@ -81,10 +81,18 @@ extension LoginUseIndex {
             ? "\(place) has a former login of \(name), which no longer works."
             : "\(place) has the login of \(name), so \(blocks ? "no scheduled rotation starts" : "a later rotation will wait")."
         let advice =
-            copy.follows || copy.canFollow && copy.age != .ended
-            ? "Let it rotate with that secret: conclave secret rotate \(name)"
-            : "Give it its own database user, or delete it and let its application read \(name). If it is another login: "
-                + "conclave secret rotate \(name) --not-a-copy \(place.asShellWord)"
+            switch copy.obstacle {
+            case .deniedFollower:
+                "The rotation's role may not write it. Remove that Deny, or allow the role again. Then run: "
+                    + "conclave secret rotate \(name)"
+            case .unconfirmedMember:
+                "No plan has confirmed that member. See what it needs: conclave secret rotate \(name) --dry-run"
+            case nil where copy.follows || copy.canFollow && copy.age != .ended:
+                "Let it rotate with that secret: conclave secret rotate \(name)"
+            case nil:
+                "Give it its own database user, or delete it and let its application read \(name). If it is another "
+                    + "login: conclave secret rotate \(name) --not-a-copy \(place.asShellWord)"
+            }
         return Finding(
             CopyFindingCode.loginCopied,
             subject: copy.arn + (copy.member.map { "#" + $0.asOneLine } ?? "") + " and " + name,

@@ -18,6 +18,8 @@ final class LoginUseIndex: LoginUseSource {
     private let store: StateStore
     private let accounts = Mutex<[AccountID: AccountValues]>([:])
     private let lastSearches = Mutex<[AccountValues.Search]>([])
+    /// Evaluates the roles of functions. Nil unless the node serves.
+    let services = Mutex<Services?>(nil)
 
     init(store: StateStore) { self.store = store }
 
@@ -31,7 +33,7 @@ final class LoginUseIndex: LoginUseSource {
         }
         guard let values else { return LoginUse() }
         let row = CurrentValue.Row(isParameter: false, key: StateKeys.secret(secret).array)
-        var use = try values.search(for: row, planned: planned).use
+        var use = try markingDeniedFollowers(in: values.search(for: row, planned: planned)).use
         use.unsearchedCount = values.unsearchedCount
         return use
     }
@@ -39,7 +41,9 @@ final class LoginUseIndex: LoginUseSource {
     func secretsWithDependants() throws -> Set<SecretKey> {
         try accounts.withLock { accounts in
             try update(&accounts, within: nil)
-            let found = accounts.values.flatMap(\.searches.values).filter { !$0.use.dependants.isEmpty }
+            let found = try accounts.values.flatMap(\.searches.values).map(markingDeniedFollowers).filter {
+                !$0.use.dependants.isEmpty
+            }
             let failed = accounts.flatMap { account, values in
                 values.namesWithOutdatedSearch.compactMap { SecretName($0) }.map {
                     SecretKey(account: account, name: $0)
@@ -56,10 +60,10 @@ final class LoginUseIndex: LoginUseSource {
             try update(&accounts, within: Self.findingsWorkTime)
             return accounts.values.flatMap(\.searches.values).filter { !$0.use.copies.isEmpty }
         }
-        return lastSearches.withLock {
+        return try lastSearches.withLock {
             $0 = searches ?? $0
             return $0
-        }
+        }.map(markingDeniedFollowers)
     }
 
     func authorizeRead(of copy: PasswordCopy, _ call: Call) -> Bool {
@@ -70,6 +74,18 @@ final class LoginUseIndex: LoginUseSource {
         guard call.mayReadPlaintext(of: id, by: permissions) else { return false }
         call.state.audit?.add { $0.add(.resource, copy.arn) }
         return true
+    }
+
+    /// Runs for each answer, since a change of rights outdates no search.
+    private func markingDeniedFollowers(in search: AccountValues.Search) throws -> AccountValues.Search {
+        guard search.use.copies.contains(where: \.follows), let owner = search.owner,
+            let denied = try services.withLock({ $0 })?.deniedFollowers(of: owner.secretKey)
+        else { return search }
+        var search = search
+        for (index, copy) in search.use.copies.enumerated() where copy.follows && denied.contains(copy.name) {
+            (search.use.copies[index].follows, search.use.copies[index].obstacle) = (false, .deniedFollower)
+        }
+        return search
     }
 
     private func update(_ accounts: inout [AccountID: AccountValues], within time: Duration?) throws {

@@ -169,13 +169,20 @@ struct ListExposedValues: AdminQuery {
 
     static func page(of accessedValues: AccessedValues, for viewer: Viewer, _ services: Services) -> Answer {
         let store = services.state.store
-        let accessed = accessedValues.byARN.filter { arn, _ in
+        var accessed = accessedValues.byARN.filter { arn, _ in
             viewer.account == nil
                 || viewer.account == store.exposure.secretKey(of: arn)?.account
                     ?? ParameterID(arn: arn)?.account
         }
         var (values, unreadableARNs) = store.exposure.exposedValues(accessed) {
             viewer.mayReadValues(of: $0, in: store)
+        }
+        for (arn, versions) in accessed {
+            do {
+                guard let owner = try store.exposure.exposedOwner(ofFormerFollower: arn, versions) else { continue }
+                values[owner.arn] = [values[owner.arn], owner].compactMap { $0 }.min { $0.state < $1.state }
+                accessed[owner.arn] = accessed[owner.arn] ?? versions
+            } catch { if !unreadableARNs.contains(arn) { unreadableARNs.append(arn) } }
         }
         var page = Answer()
         for (arn, versions) in accessed {

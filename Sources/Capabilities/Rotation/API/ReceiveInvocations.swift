@@ -100,7 +100,7 @@ enum ReceiveInvocations: Operation {
                 of: call.account, functions: input.functions, except: skipped, limit: limit,
                 hold: try call.rotationHold())
             let unsupported = try waiting.filter {
-                try !input.supportsFollowers && store.functions.hasFollowers($0.key.functionKey)
+                try !input.supportsFollowers && store.functions.needsCurrentRunner($0.key.functionKey)
             }
             guard !unsupported.isEmpty else { return waiting }
             skipped.formUnion(unsupported.map(\.key.function))

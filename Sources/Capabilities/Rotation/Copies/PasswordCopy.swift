@@ -8,6 +8,14 @@ package struct PasswordCopy: Hashable, Sendable, CustomStringConvertible {
         case ended
     }
 
+    /// Why the rotation does not write a place that belongs to its login.
+    package enum Obstacle: Sendable {
+        /// A member of the owner names another address, or names the user where that cannot be changed.
+        case unconfirmedMember
+        /// The function's role may not write a follower.
+        case deniedFollower
+    }
+
     /// A secret's name, or `ssm:` and a parameter's name.
     package let name: String
     package let arn: String
@@ -20,10 +28,11 @@ package struct PasswordCopy: Hashable, Sendable, CustomStringConvertible {
     /// Whether it is a secret in the owner's folder whose whole value is a database URL with the login's user, which
     /// this region may write and which does not rotate itself.
     package var canFollow = false
-    /// Whether the owner's function lists it as a follower.
+    /// Whether the owner's function lists it as a follower, and may write it.
     package var follows = false
     /// Whether it is another secret with a rotation of its own.
     package var rotates = false
+    package var obstacle: Obstacle?
 
     package init(name: String, arn: String, member: String?, age: Age) {
         self.name = name

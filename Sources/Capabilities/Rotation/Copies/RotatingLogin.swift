@@ -12,6 +12,7 @@ package struct RotatingLogin: Sendable {
     package var keepsCurrentLogin = false
     package var hasFunction = false
     package var isEnabled = false
+    package var hasRotated = false
     package var hasPendingPassword = false
     /// When a rotation or a check last logged in.
     package var passedAt: Timestamp?
@@ -25,6 +26,7 @@ extension RotationQueries {
             login.binding = rotation.settings?.boundLogin
             login.hasFunction = rotation.functionSource != nil
             login.isEnabled = rotation.isEnabledOrDormant
+            login.hasRotated = rotation.lastRotatedAt != nil
             login.hasPendingPassword = rotation.run?.isTest != true && record.unfinishedVersion != nil
             let lastTest = rotation.events.last { $0.kind == .testSucceeded }
             login.passedAt = [rotation.lastRotatedAt, rotation.evidence?.passedAt, lastTest?.at].compactMap { $0 }.max()

@@ -5,7 +5,7 @@ internal import KMS
 internal import LMDB
 package import RotationClient
 package import Secrets
-internal import State
+package import State
 
 /// The secret whose rotation also writes a follower.
 package struct LoginOwner: Sendable {
@@ -39,16 +39,20 @@ extension RotationQueries {
 
     /// Returns the owners whose functions list the secret, whatever it holds now.
     package func owners(listing follower: SecretRecord) throws -> [LoginOwner] {
-        let secret = LoginFollowers.Secret(follower)
+        try owners(listing: LoginFollowers.Secret(follower), in: follower.account)
+    }
+
+    /// The secret need not exist any more.
+    package func owners(listing secret: LoginFollowers.Secret, in account: AccountID) throws -> [LoginOwner] {
         let rows = try store.withIndex(FollowerGroup.self) { index, _ in
-            [secret, nil].flatMap { index.entries[FollowerGroup(account: follower.account, secret: $0)] ?? [] }
+            [secret, nil].flatMap { index.entries[FollowerGroup(account: account, secret: $0)] ?? [] }
         }
         return try rows.compactMap { row in
             guard let stored = try store.get(RowKey<StoredFunction>(stored: row.key)),
                 let shape = try LambdaFunction(stored, at: row.key, in: store).loginShape(in: store),
                 let name = shape.followers.flatMap({ SecretName($0.owner) }),
                 let record = try store.secrets.record(
-                    at: SecretAddress(key: SecretKey(account: follower.account, name: name))),
+                    at: SecretAddress(key: SecretKey(account: account, name: name))),
                 // The row's function may be one that the owner does not use.
                 record.deletion == nil, let owner = try listing(of: record),
                 owner.shape.followers?.secrets.contains(secret) == true
@@ -88,8 +92,14 @@ extension RotationQueries {
 }
 
 extension FunctionQueries {
-    package func hasFollowers(_ key: FunctionKey) throws -> Bool {
-        try function(FunctionARN(key, in: store.scope))?.loginShape(in: store)?.followers != nil
+    /// Whether a runner of release 0.13.0 could leave a place of the login behind: a follower, or a URL member that
+    /// names only the user. The variables do not tell such a member from a second name for the user.
+    package func needsCurrentRunner(_ key: FunctionKey) throws -> Bool {
+        guard let function = try function(FunctionARN(key, in: store.scope)),
+            let shape = try function.loginShape(in: store)
+        else { return false }
+        let alternates = DatabaseFunctionKind(handler: function.content.handler) == .addsLogin
+        return shape.followers != nil || alternates && shape.addresses != nil && !shape.sources.userCopies.isEmpty
     }
 
     /// Returns the value of `LOGIN_COPIES` without the secrets that no longer exist; nil if none is left.

@@ -56,7 +56,7 @@ extension RotationPlanner {
     }
 
     private var dependants: [PasswordCopy] {
-        result.copySearch.use.dependantsOfManualRotation.filter { !isFollower($0) }
+        result.copySearch.use.dependantsOfManualRotation.filter { $0.obstacle != nil || !isFollower($0) }
     }
 
     /// The copies that any rotation of the planned set-up would end. None stops the repair of an unfinished rotation.

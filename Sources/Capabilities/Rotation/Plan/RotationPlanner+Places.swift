@@ -3,14 +3,17 @@ internal import RotationClient
 
 extension RotationPlanner {
     /// Records the addresses and the members that the caller has confirmed, and refuses a value whose application would
-    /// not log in alike after a rotation. A set-up that has no addresses yet, and stays as it is, goes on.
+    /// not log in alike after a rotation. An unchanged set-up goes on after a leak, or if it has rotated without
+    /// addresses.
     ///
     /// - Parameter leftAlone: The members that are not for this login, each as `SECRET#MEMBER`.
     func confirmPlaces(of shape: inout LoginShape, hasAdministrator: Bool, leftAlone: [String]) throws(LoginRefusal) {
         guard !situation.keepsFunction else { return }
-        if present?.shape == shape, shape.addresses == nil, !input.hasOptions { return }
+        let isUnchanged = present?.shape == shape && !input.hasOptions
+        if isUnchanged, input.isForced || shape.addresses == nil && situation.hasRotated { return }
         let login = try shape.read(value)
         let alternates = hasAdministrator && login.engine != .valkey
+        if isUnchanged, shape.addresses == nil { return try shape.checkOtherPlaces(in: value, alternates: alternates) }
         shape.addresses = present?.shape?.addresses
         // The function's variable separates addresses by spaces, and a plan shows them.
         guard input.sameDatabase.allSatisfy(LoginParts.isAddress) else {
@@ -18,10 +21,7 @@ extension RotationPlanner {
         }
         if !input.sameDatabase.isEmpty { shape.confirm(addresses: input.sameDatabase, of: login) }
 
-        let doubtful =
-            try shape.membersAtOtherAddresses(in: value, alternates: alternates).map(\.name)
-            + (alternates ? shape.staleUserMembers(in: value) : [])
-        for member in doubtful
+        for member in shape.unconfirmedMembers(in: value, alternates: alternates)
         where leftAlone.contains("\(name)#\(member)") || present?.shape?.sources.ignored.contains(member) == true {
             shape.sources.ignore(member)
         }

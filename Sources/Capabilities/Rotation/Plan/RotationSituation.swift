@@ -18,6 +18,7 @@ struct RotationSituation: Sendable {
     let canBind: Bool
     /// Whether a rotation has written a password that is not current yet.
     let hasPendingPassword: Bool
+    let hasRotated: Bool
     private let refusal: StoreFailure?
 
     init(of arn: SecretARN, named: LambdaFunction?, hasOptions: Bool, in store: StateStore) throws {
@@ -26,6 +27,7 @@ struct RotationSituation: Sendable {
         let rotation = try record.map { try store.rotations.report(of: $0).rotation }
         hasPendingPassword = rotation?.run?.isTest != true && record?.unfinishedVersion != nil
         refusal = record == nil ? .secretNotFound : record?.readOnlyRefusal
+        hasRotated = rotation?.lastRotatedAt != nil
         boundLogin = rotation?.settings?.boundLogin
         canBind = try store.level() >= .v0_14
         let source = rotation?.functionSource

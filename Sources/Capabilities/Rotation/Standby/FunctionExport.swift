@@ -61,7 +61,7 @@ extension FunctionQueries {
         }
         exported.content.environmentKey = nil
         var followers: String?
-        if try hasFollowers(key) {
+        if try function.loginShape(in: store)?.followers != nil {
             // The standby requires each follower, and cannot tell one that is gone from one that is not replicated.
             followers = try existingFollowers(in: exported.content.environment, of: key.account)
             exported.content.environment[LoginFollowers.variable] = followers

@@ -1,4 +1,4 @@
-internal import API
+package import API
 internal import Access
 internal import CommandLine
 internal import IAM
@@ -9,7 +9,7 @@ internal import Node
 internal import Operator
 internal import Policies
 internal import RotationClient
-internal import Secrets
+package import Secrets
 internal import State
 internal import Telemetry
 
@@ -137,6 +137,23 @@ struct StandbyRoleEvaluator {
         )
     }
 
+    /// Returns nothing if the function cannot run at all, since its steps then fail before a password changes.
+    fileprivate func deniedFollowers(of key: SecretKey) throws -> [String] {
+        guard let owner = try store.secrets.record(at: SecretAddress(key: key)),
+            let source = try store.environment.read({ try store.rotations.rotation(of: owner.number, in: $0) })?
+                .functionSource,
+            let function = try store.environment.read({ try store.rotations.function(of: source, in: $0) }),
+            let (session, permissions) = try load(function, from: source)?.caller
+        else { return [] }
+        return try store.rotations.followers(of: owner).filter { follower in
+            guard let attributes = try store.secrets.accessAttributes(of: SecretAddress(key: follower.key)) else {
+                return false
+            }
+            return try deniedAction(among: FunctionRole.requiredOperations, on: attributes, session, permissions) != nil
+                || deniedKeyAction(among: [.generateDataKey, .decrypt], for: follower, session, permissions) != nil
+        }.map(\.name.rawValue)
+    }
+
     private static func roleProblem(of function: Function, _ problem: String, fix: String) -> Problem {
         (
             "its role \(function.role) \(problem)",
@@ -149,15 +166,17 @@ struct StandbyRoleEvaluator {
         let choice = try store.environment.read { txn in
             try store.rotations.functionChoice(for: source, prefersOwnFunction: false, in: txn)
         }
-        var function: Function
         switch choice {
-        case .own(let chosen, _), .copy(let chosen):
-            let shape = try chosen.loginShape(in: store)
-            function = Function(
-                arn: chosen.arn.description, role: chosen.content.role, readSecrets: shape?.readSecrets ?? [],
-                followers: shape?.followers)
+        case .own(let chosen, _), .copy(let chosen): return try load(chosen, from: source)
         case .refused: return nil
         }
+    }
+
+    private func load(_ chosen: LambdaFunction, from source: RegionalFunctionKey) throws -> Function? {
+        let shape = try chosen.loginShape(in: store)
+        var function = Function(
+            arn: chosen.arn.description, role: chosen.content.role, readSecrets: shape?.readSecrets ?? [],
+            followers: shape?.followers)
         guard let account = try services.identities.account(source.key.account), !account.identities.isDisabled else {
             return nil
         }
@@ -225,5 +244,12 @@ struct StandbyRoleEvaluator {
         return try actions.first {
             try !check.conditionalAccess(of: $0, isUnknown: Self.unknownKeys.contains).prospect.isPossible
         }.map { ($0, key) }
+    }
+}
+
+extension Services {
+    /// Returns the names of the secret's followers that the role of its function may not write.
+    package func deniedFollowers(of owner: SecretKey) throws -> [String] {
+        try StandbyRoleEvaluator(services: self).deniedFollowers(of: owner)
     }
 }

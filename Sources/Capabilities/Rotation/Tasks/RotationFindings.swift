@@ -286,14 +286,15 @@ final class RotationFindings: Sendable {
         }
         queueHeads.withLock { [currentHeads] in $0 = currentHeads }
         return try currentHeads.filter(\.value.isReported).map { account, head in
-            let hasFollowers = try store.functions.hasFollowers(head.invocation.key.functionKey)
+            let needsCurrentRunner = try store.functions.needsCurrentRunner(head.invocation.key.functionKey)
             return Finding(
                 RotationFindingCode.rotationNoRunner, subject: "account \(account)", owner: .account(account),
                 text:
                     "Rotations wait, because no runner fetches the steps of the function '\(head.invocation.key.function)'. "
                     + "Start a runner with a key of this account."
-                    + (hasFollowers
-                        ? " The function has followers, so a runner of release 0.13.0 must be upgraded first." : ""),
+                    + (needsCurrentRunner
+                        ? " A runner of release 0.13.0 would miss a place of its login, and must be upgraded first."
+                        : ""),
                 advice: "conclave function runner --work-dir ~/conclave-runner")
         }
     }

@@ -108,9 +108,9 @@ struct FunctionChannel: DeliveryChannel {
     func scan() throws -> [FunctionRequest.Entry] {
         let keys = try store.functions.list(
             toCopyTo: region, isSwitchingOver: try store.standby.activeSwitchOver()?.target == region)
-        // An older region would rotate a login and leave its followers behind. Without the function, it does neither.
+        // An older region would rotate a login and leave a part of it behind. Without the function, it does neither.
         let supportsFollowers = try store.replicas.level(ofRegion: region) ?? .v0_1 >= .v0_14
-        return try keys.filter { try supportsFollowers || !store.functions.hasFollowers($0) }
+        return try keys.filter { try supportsFollowers || !store.functions.needsCurrentRunner($0) }
             .compactMap { key in try export(key).map { .init(key: key, version: $0.export.version) } }
     }
 

@@ -48,7 +48,7 @@ package struct DatabaseURL: Sendable {
     }
 
     /// Returns the value with another password, and with another user unless that is nil.
-    func writing(user: String?, password: SecretBytes) -> SecretBytes {
+    package func writing(user: String?, password: SecretBytes) -> SecretBytes {
         var edits = passwordRange.map { [(range: $0, text: encoded(password))] } ?? []
         if let user, let old = parts.user, user != old, let userRange {
             // Adding or removing a suffix keeps the rest as it is spelled.

@@ -41,6 +41,14 @@ extension LoginShape {
         return places.filter { !isSameDatabase($0.parts, as: login) }
     }
 
+    /// Returns the login of each URL member that a rotation rewrites although its address is not confirmed.
+    package func loginsAtUnconfirmedAddresses(in value: SecretBytes) -> [(name: String, login: DatabaseLogin)] {
+        guard addresses == nil, let places = try? membersAtOtherAddresses(in: value, alternates: false) else {
+            return []
+        }
+        return places.filter { $0.parts.server != nil }.map { ($0.name, DatabaseLogin($0.parts)) }
+    }
+
     func urls(named names: [String], in members: NamedValues) -> [LoginPlace] {
         names.compactMap { name in members[name].flatMap { try? (name, withEngine(DatabaseURL($0).parts)) } }
     }

@@ -7,7 +7,7 @@ package enum LoginChange: Sendable {
     /// The login, or one of the members that hold it, cannot be read.
     case unreadable
     case server, user, password
-    /// A URL leaves the database out, so that a client would derive it from the user's name, which a rotation may
+    /// The login leaves the database out, so that a client would derive it from the user's name, which a rotation may
     /// change. Or a bare password's sibling names another database.
     case database
 }
@@ -121,6 +121,7 @@ extension LoginShape {
         case .json:
             guard let login = SecretObject(value.withoutByteOrderMark).map({ DatabaseLogin($0) }) else { return nil }
             (place.engine, place.server) = (login.engine, login.server?.description.lowercased())
+            place.omitsDatabase = login.engine == .postgres && !login.isRedshift && login.database == nil
         }
         (place.user, place.password) = (user, password)
         return place
@@ -136,6 +137,6 @@ extension LoginShape {
         if server?.port == nil { server?.port = parts.engine?.defaultPort }
         return Place(
             engine: parts.engine, server: server?.description.lowercased() ?? parts.writtenServer, user: parts.user,
-            password: parts.password, omitsDatabase: parts.engine == .postgres && parts.database == nil)
+            password: parts.password, omitsDatabase: parts.omitsDatabase)
     }
 }

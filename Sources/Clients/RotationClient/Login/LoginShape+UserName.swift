@@ -42,6 +42,12 @@ extension LoginShape {
         guard members.isEmpty else { throw .staleUser(in: members) }
     }
 
+    /// Returns the members that ``checkOtherPlaces(in:alternates:)`` refuses. They count as copies of the login.
+    package func unconfirmedMembers(in value: SecretBytes, alternates: Bool) -> [String] {
+        let moved = (try? membersAtOtherAddresses(in: value, alternates: alternates)) ?? []
+        return moved.map(\.name) + (alternates ? (try? staleUserMembers(in: value)) ?? [] : [])
+    }
+
     /// Fails if a client would take the name of the other user for its database.
     package func checkURLsNameDatabase(in value: SecretBytes) throws(LoginRefusal) {
         guard let place = try places(in: value, of: try read(value)).first(where: \.parts.omitsDatabase) else { return }

@@ -165,7 +165,10 @@ package struct LoginShape: Equatable, Sendable {
             }
         } else if form != .url, !variables.isEmpty {
             let members = try Self.members(of: value)
-            if let name = sources.urls.first(where: { url(named: $0, in: members, of: login) == nil }) {
+            let moved = movedURLs(in: value)
+            if let name = sources.urls.first(where: {
+                !moved.contains($0) && url(named: $0, in: members, of: login) == nil
+            }) {
                 throw LoginRefusal(.form, "The member \(name) is no longer a URL with this login.")
             }
             if let name = sources.newMember(in: members) {
@@ -232,9 +235,8 @@ package struct LoginShape: Equatable, Sendable {
                 urlNames += userURLs(in: members, of: login).filter { isSameDatabase($0.parts, as: login) }.map(\.name)
             }
         }
-        // An edit during a rotation can move a URL after the check.
-        let moved = addresses == nil ? [] : (try? membersAtOtherAddresses(in: value, alternates: false)) ?? []
-        for name in urlNames where !moved.contains(where: { $0.name == name }) {
+        let moved = movedURLs(in: value)
+        for name in urlNames where !moved.contains(name) {
             guard let url = members[name].flatMap({ try? DatabaseURL($0) }),
                 url.parts.password == nil || url.parts.user != nil && url.parts.mayBe(DatabaseLogin(old))
             else { continue }
@@ -251,6 +253,11 @@ package struct LoginShape: Equatable, Sendable {
             zip(all, layout.children(at: layout.rootStart)).compactMap { member, place in
                 texts[member.name].map { (place.value, JSONValue.secret($0).serialized) }
             })
+    }
+
+    /// The members that have left the confirmed addresses. A rotation leaves them alone.
+    private func movedURLs(in value: SecretBytes) -> [String] {
+        addresses == nil ? [] : unconfirmedMembers(in: value, alternates: false)
     }
 
     private func url(named name: String, in members: NamedValues, of login: DatabaseLogin) -> DatabaseURL? {

@@ -123,7 +123,13 @@ struct DatabaseStrategy: LoginStrategy {
                 request.setAdministrator(administrator)
             }
         }
-        return try await secret.send(request, about: current, to: helper)
-            .adding(note: action == "test" ? nil : secret.placesNote(for: value, alternates: alternatesUsers))
+        let result = try await secret.send(request, about: current, to: helper)
+        if action == "check", result.report.workingLogins.contains(.current) {
+            try await secret.checkUnconfirmedAddresses(in: value) { login in
+                let request = try self.request("login", .single, secret, current: login, pending: login)
+                _ = try await helper.send(request.text, for: secret.invocation)
+            }
+        }
+        return result.adding(note: action == "test" ? nil : secret.placesNote(for: value, alternates: alternatesUsers))
     }
 }

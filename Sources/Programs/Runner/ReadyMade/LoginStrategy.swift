@@ -18,7 +18,7 @@ extension LoginStrategy {
         guard case let shape = try secret.shape, !shape.variables.isEmpty else { return }
         if shape.form != .password, !secret.invocation.isDryRun, try await secret.pendingValue() != nil { return }
         try await secret.checkShape()
-        try await secret.checkPlaces(alternates: alternatesUsers)
+        if secret.invocation.isDryRun { try await secret.checkPlaces(alternates: alternatesUsers) }
     }
 
     /// The pending password is carried over only if the server refuses the current one. Otherwise the edit may have

@@ -45,6 +45,7 @@ struct ValkeyStrategy: LoginStrategy {
                 }))
         if let administrator = try await secret.administrator(of: current) { request.setAdministrator(administrator) }
         return try await secret.send(request, about: current, to: helper)
+            .adding(note: action == "test" ? nil : secret.placesNote(for: value, alternates: false))
     }
 
     private func recentPasswords(of secret: RotatingSecret) async throws -> [SecretBytes] {

@@ -29,11 +29,19 @@ extension PostgreSQLSession {
         try begin()
         let hasDatabase = try !connection.run("SELECT 1 FROM pg_database WHERE datname = \(original.asLiteral)").isEmpty
         let hasClone = try connection.role(clone) != nil
+        // This program's own sessions are in `postgres`, or in the database of their user's name.
+        let isAtDefault = try connection.run(
+            "SELECT DISTINCT datname = usename FROM pg_stat_activity WHERE datname <> 'postgres' "
+                + "AND usename IN (\(original.asLiteral), \(clone.asLiteral)) AND pid <> pg_backend_pid() "
+                + (isClone ? "AND usename = \(clone.asLiteral)" : ""))
         try connection.run("ROLLBACK")
+        let namesDatabaseElsewhere = defaults.isEstablished && Array(isAtDefault.joined()) == ["f"]
         // A pooler has database names of its own.
         guard hasDatabase || login.database == original else { return nil }
         let effect: ClientMismatch.Effect =
-            if defaults.urlOmitsDatabase {
+            if namesDatabaseElsewhere {
+                .tolerated
+            } else if defaults.urlOmitsDatabase {
                 isClone ? .lockedOut : .harmful
             } else if defaults.isEstablished, hasClone {
                 .tolerated
