@@ -52,19 +52,29 @@ struct SecretDelete: AsyncParsableCommand {
         var secret = try SingleSecretClient(self.secret, options)
         // The lookup is optional, since permission to delete must be enough.
         let mayDescribe = try await !secret.client.lacksPermission("secretsmanager:DescribeSecret", on: secret.id)
-        let description = mayDescribe ? try await secret.send("DescribeSecret") : nil
+        let showsPlan = force || confirmation.isDryRun
+        let description =
+            mayDescribe ? try await secret.send("DescribeSecret") { $0.member("CheckDeletion", showsPlan) } : nil
         let isPersonal = try await Self.isPersonalLogin(description, secret.client)
-        if force || confirmation.isDryRun {
+        if showsPlan {
             // A forced deletion succeeds even for a mistyped name.
             if let description, description.code != SingleSecretClient.accessDeniedCode {
-                secret.id = SecretOutcome(try await secret.checkResponse(description)).arn
+                let metadata = try await secret.checkResponse(description)
+                secret.id = SecretOutcome(metadata).arn
+                // A confirmed deletion is sent anyway, so that the audit trail records the attempt.
+                if let refusal = metadata["DeletionRefusal"]?.text, confirmation.isDryRun || !confirmation.isConfirmed {
+                    throw CommandFailure(refusal.asOneLine)
+                }
             }
             let plan = Plan(secret: secret.id, recoveryDays: force ? 0 : Int(days ?? 30))
             if isPersonal, confirmation.isDryRun || !confirmation.isConfirmed {
                 FileHandles.warn(Self.remainingUser + "To end them, rotate the secret before you delete it.")
             }
             if confirmation.isDryRun {
-                let note = "Dry run: nothing was changed, and your right to delete was not checked."
+                let note =
+                    "Dry run: nothing was changed, and your right to delete was not checked."
+                    + (description?.json?["ARN"] == nil
+                        ? " Nor was it checked whether the secret is needed, since you may not describe it." : "")
                 try CommandReport(plan, text: "\(plan.text)\n\(note)\n").print(as: options.format)
             } else if !confirmation.isConfirmed {
                 FileHandles.printToStandardError(plan.text)

@@ -48,7 +48,8 @@ enum DeleteSecret: SecretOperation {
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
         let mode = try deletionMode(input)
-        return try checkGuards(of: secret, asksAll: input.keepsIfNeeded, call).flatMap { _ throws(APIError) in
+        return try askGuards(of: secret, asksAll: input.keepsIfNeeded, call).flatMap { refusal throws(APIError) in
+            if let refusal { throw APIError(.invalidRequest, refusal) }
             guard !input.isForced else { return try forceDelete(secret, call) }
             return try call.change(secret) { secret in .deleteSecret(secret, mode) }.map { outcome throws(APIError) in
                 try output(outcome)
@@ -56,12 +57,21 @@ enum DeleteSecret: SecretOperation {
         }
     }
 
-    /// Fails if a ``DeletionGuard`` refuses the deletion.
-    private static func checkGuards(of target: SecretTarget, asksAll: Bool, _ call: Call) throws(APIError) -> Reply<
-        Void
+    /// Returns why a deletion with `KeepIfNeeded` would be refused. Only a caller who may delete the secret learns that.
+    static func predictRefusal(of target: SecretTarget, _ call: Call) throws(APIError) -> Reply<String?> {
+        let check = try call.services.authorizer.check(call.resource, call) {
+            $0 == .known(.recoveryWindowInDays) ? .text(String(DeletionMode.windowDaysDefault)) : nil
+        }
+        guard try check.isAllowed(Action("secretsmanager:\(name)")) else { return .now(nil) }
+        return try askGuards(of: target, asksAll: true, call)
+    }
+
+    /// Returns the message of the first ``DeletionGuard`` that refuses the deletion.
+    private static func askGuards(of target: SecretTarget, asksAll: Bool, _ call: Call) throws(APIError) -> Reply<
+        String?
     > {
         let guards = call.services.state.components(of: (any DeletionGuard).self)
-        guard !guards.isEmpty, let address = target.address else { return .now(()) }
+        guard !guards.isEmpty, let address = target.address else { return .now(nil) }
         // Only a guarded secret waits for the changes of all others.
         return try call.waitUntilVisible(address.key.resource).flatMap {
             _ throws(APIError) -> Reply<DeletionRefusal?> in
@@ -75,8 +85,7 @@ enum DeleteSecret: SecretOperation {
                 return try asked.compactMap { try $0.refusal(toDelete: record, in: store) }.first
             }
         }.map { refusal throws(APIError) in
-            guard let refusal else { return }
-            throw APIError(.invalidRequest, refusal.message(refusal.secrets.filter { mayDescribe($0, call) }))
+            refusal.map { $0.message($0.secrets.filter { mayDescribe($0, call) }) }
         }
     }
 

@@ -14,21 +14,30 @@ enum DescribeSecret: SecretOperation {
         let secretID: String
         /// Conclave's own member, which asks for `HasOwnedLogin` in the response.
         let checksLogin: Bool
+        /// Conclave's own member, which asks for `DeletionRefusal`. It is no member of DeleteSecret, because a node that
+        /// ignored it there would delete the secret.
+        let checksDeletion: Bool
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
             checksLogin = members.flag("CheckLogin")
+            checksDeletion = members.flag("CheckDeletion")
         }
     }
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<SecretDescription> {
         try call.withAccessDates().flatMap { call throws(APIError) in try call.require(secret) }.flatMap { record throws(APIError) in
-            try call.accountReplication(of: record).map { link throws(APIError) in
+            try call.accountReplication(of: record).flatMap { link throws(APIError) in
                 var description = SecretDescription(record, call, versionsMember: "VersionIdsToStages")
                 (description.replicas, description.link) = (ReplicationStatus(of: record, at: call.now), link)
                 description.expiry = record.expiry
                 if input.checksLogin { description.hasOwnedLogin = try call.isGuarded(record) }
-                return description
+                guard input.checksDeletion else { return .now(description) }
+                return try DeleteSecret.predictRefusal(of: secret, call).map { [description] refusal in
+                    var description = description
+                    description.deletionRefusal = refusal
+                    return description
+                }
             }
         }
     }
@@ -47,6 +56,7 @@ struct SecretDescription: OutputStructure {
     var link: AccountReplication?
     var expiry: Expiry?
     var hasOwnedLogin = false
+    var deletionRefusal: String?
 
     init(_ record: SecretRecord, _ call: Call, versionsMember: StaticString) {
         arn = call.arn(of: record).description
@@ -73,6 +83,7 @@ struct SecretDescription: OutputStructure {
         link?.write(of: record.account, to: &json)
         if let expiry { json.member("ConclaveExpiryDate", expiry.end) }
         if hasOwnedLogin { json.member("HasOwnedLogin", true) }
+        json.member("DeletionRefusal", ifPresent: deletionRefusal)
     }
 
     /// The record has come without its deprecated versions. The member is left out when no version has a label.
