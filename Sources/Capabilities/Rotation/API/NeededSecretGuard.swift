@@ -1,5 +1,6 @@
 internal import API
 internal import CommandLine
+internal import RotationClient
 internal import Secrets
 internal import State
 
@@ -28,13 +29,16 @@ final class NeededSecretGuard: DeletionGuard {
                     + "\(name), or turn its rotation off with '\(Self.cancelCommand) \(example)'."
             }
         }
-        guard try store.rotations.report(of: record).rotation.isEnabledOrDormant else { return nil }
+        let rotation = try store.rotations.report(of: record).rotation
+        guard rotation.isEnabledOrDormant else { return nil }
+        // Without the administrator, alternating users would become one user, whose logins fail at each rotation.
+        let administrator = rotation.settings?.boundLogin?.administrator == nil ? "" : " --admin ADMINISTRATOR"
         let followers = try store.rotations.followers(of: record).map { store.secrets.arn(of: $0) }
         guard !followers.isEmpty else { return nil }
         return DeletionRefusal(about: Array(followers.prefix(Self.namesMax))) { visible in
             "\(name) is not deleted, because its rotation also rotates \(Self.list(visible, of: followers.count)). "
                 + "Delete the followers first. To keep them, run '\(Self.cancelCommand) \(name)', delete \(name), and "
-                + "run 'conclave secret rotate \(visible.first?.name.rawValue ?? "FOLLOWER") --every 30d'."
+                + "run 'conclave secret rotate \(visible.first?.name.rawValue ?? "FOLLOWER") --every 30d\(administrator)'."
         }
     }
 

@@ -27,21 +27,16 @@ struct BindingFindings: Sendable {
 
     private func finding(for rotation: SecretRotation, _ arn: SecretARN) -> Finding? {
         guard let difference = rotation.loginDifference else { return nil }
-        let plan = "conclave secret rotate \(arn)"
-        let (choice, advice) =
-            if let version = rotation.versionWithBoundLogin?.rawValue.printable.asShellWord {
-                (
-                    "Undo the write. If the change is right, confirm a new plan with 'conclave secret rotate' instead.",
-                    "conclave secret rollback \(arn) --to=\(version)"
-                )
-            } else {
-                ("Put the former login back, or confirm a new plan, which shows both logins.", plan)
-            }
+        // A rollback is not the advice, since it would lock applications out after a real move.
+        let undo = rotation.versionWithBoundLogin.map {
+            "undo it with 'conclave secret rollback \(arn) --to=\($0.rawValue.printable.asShellWord)'"
+        }
         return Finding(
             RotationFindingCode.rotationLoginDiffers, subject: "\(arn)", owner: .secret(arn.account, arn: "\(arn)"),
             text: "The secret is not rotated, because its login has another \(difference.parts.labels) than the "
-                + "rotation was set up with. \(choice)",
-            advice: advice, since: difference.since)
+                + "rotation was set up with. If the change is right, confirm a new plan, which shows both logins. "
+                + "Otherwise, \(undo ?? "put the former login back").",
+            advice: "conclave secret rotate \(arn)", since: difference.since)
     }
 
     /// Reports those of the runners that may get a step of a shared login.
