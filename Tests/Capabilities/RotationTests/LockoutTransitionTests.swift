@@ -107,6 +107,59 @@ struct LockoutTransitionTests: LoginScenario {
         try answer(text: "Login: AWSCURRENT works.")
     }
 
+    /// Like `begin`, with a binding and with the report of `conclave-database`.
+    private func beginBound(_ cause: Cause) throws {
+        let server = try #require(LoginServer("db"))
+        let login = BoundLogin(engine: .postgres, server: server, user: "app", tls: nil, administrator: nil)
+        try apply(.bindLogin(login, function: Self.function))
+        guard cause == .unfinishedRotation else { return try begin(cause) }
+        try apply(.rotate(function: Self.function, nil, .now(token: VersionID("t"))))
+        try performSteps(1)
+        var report = StepReport()
+        report.workingLogins = [.current]
+        try answer(report: report)
+        try failAll()
+    }
+
+    @Test(
+        arguments: Cause.allCases, ["conclave.generated", "conclave.postgresql-alternating-users", "own.handler", nil])
+    func `a lockout outlasts its function`(cause: Cause, nextHandler: String?) throws {
+        try beginBound(cause)
+        if let nextHandler {
+            try apply(.cancel)
+            try register("g", handler: nextHandler)
+            try apply(.rotate(function: Self.arn(ofFunction: "g"), nil, .later(copy: nil)))
+            try failAll()
+        } else {
+            let revision = try fixture.store.functions.function(FunctionKey(account: StoreFixture.account, name: "f"))?
+                .revision
+            #expect(
+                try fixture.apply(.function(.putFunction(name: "f", expectedRevision: revision, nil))).failure == nil)
+        }
+        #expect(try isLockedOut)
+    }
+
+    @Test(arguments: Cause.allCases) func `replicas get the lockout of a rotation that is off`(cause: Cause) throws {
+        try beginBound(cause)
+        try apply(.cancel)
+        var replica = SecretRotation()
+        func deliver() throws -> ReplicatedRotation {
+            var bytes: [UInt8] = []
+            try #require(try report().rotation.replicatedRotation).write(to: &bytes)
+            let delivered = try ReplicatedRotation(decoding: bytes.span.bytes)
+            replica.adopt(delivered, of: try report().record.reference, at: fixture.now)
+            return delivered
+        }
+        #expect(try !deliver().belowLevel13.isOffAndLockedOut && replica.isLockedOut)
+        let changedAt = try report().record.changedAt
+        try perform(.check)
+        #expect(try report().record.changedAt > changedAt, "only a changed secret is delivered")
+        let repaired = try deliver()
+        #expect(!replica.isLockedOut)
+        replica.adopt(repaired.belowLevel13, of: try report().record.reference, at: fixture.now)
+        #expect(replica.settings?.boundLogin != nil, "a region of release 0.13.0 unbinds nothing")
+    }
+
     @Test func `turning off keeps the check of a correction`() throws {
         try lockOut()
         try write("right")

@@ -230,6 +230,8 @@ def test_rotate_reports_that_a_write_has_abandoned_it(node, cli, sm, name):
     assert cli.attempt("set", f"{name}#a", typed=b"1").stderr == b""
     with started(cli, "secret", "rotate", name, "--function", function) as process:
         run_steps(node, function, count=1)
+        # The command gives up on a step that no runner claims within 20 s, which the writes can take on a busy machine.
+        Invocation(node, function)
         for done in (
             cli.attempt("set", f"{name}#a", typed=b"2"),
             cli.with_variables(EDITOR="sed -i s/2/3/").attempt("edit", name),

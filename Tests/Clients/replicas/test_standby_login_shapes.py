@@ -157,15 +157,23 @@ def test_secret_rotate_repairs_a_lockout(own_node: Node, database: Database, sha
     wait_for(lambda: "rotation-lockout" not in login.findings(), 40, "the lockout to end", every=0.5)
 
 
-def test_a_lockout_follows_a_switch_over(standby: Regions, database: Database, tmp_path: Path) -> None:
+@pytest.mark.parametrize("is_off", [False, True])
+def test_a_lockout_follows_a_switch_over(standby: Regions, database: Database, tmp_path: Path, is_off: bool) -> None:
     home, away = standby.home, standby.away
     standby.region_command(home, "standby", "add", AWAY, "--prefix", "prod/shop/")
     outdated = url_of(database.new_user())
     home.client().create_secret(Name=URL, SecretString=outdated)
     with runner(home, tmp_path / "home", database):
         rotate(home, URL, "--every", "30d", "--yes")
+        working = current_value(home, URL)
         home.client().put_secret_value(SecretId=URL, SecretString=outdated)
         wait_for_finding(home, "rotation-lockout")
+    if is_off:
+        home.client().cancel_rotate_secret(SecretId=URL)
     standby.region_command(home, "switch-over", "--to", AWAY)
     with runner(away, tmp_path / "away", database):
         wait_for_finding(away, "rotation-lockout")
+        wait_for_no_finding(home, "rotation-lockout")
+        away.client().put_secret_value(SecretId=URL, SecretString=working)
+        rotate(away, URL, "--yes")
+        wait_for_no_finding(away, "rotation-lockout")

@@ -7,7 +7,7 @@ import json
 import pytest
 
 from support.findings import status
-from support.functions import call, command, register, rotation
+from support.functions import Invocation, call, command, receive, register, rotation
 from support.keys import SHORT
 from support.marks import LONG
 from support.node import new_name, new_value
@@ -35,11 +35,13 @@ def test_administrator_is_kept_by_the_command_and_reported_after_a_raw_deletion(
     sm.create_secret(Name=name, SecretString=json.dumps({"masterarn": keeper}))
     schedule(sm, name, register(node, "conclave.postgresql-alternating-users"))
     cli = SecretCLI(node.client_environment())
-    for options in ([], ["--force", "--accept-data-loss"]):
+    for options in ([], ["--dry-run"], ["--force"], ["--force", "--accept-data-loss"]):
         refusal = cli.refusal("delete", keeper, *options)
         assert f"for the rotation of {name}." in refusal and "--force" not in refusal
-    refusal = cli.as_identity(granted_user(node, write=folder)).refusal("delete", keeper)
-    assert "1 secret that you may not see" in refusal and name not in refusal
+    writer = cli.as_identity(granted_user(node, write=folder))
+    for options in ([], ["--dry-run"]):
+        refusal = writer.refusal("delete", keeper, *options)
+        assert "1 secret that you may not see" in refusal and name not in refusal
 
     sm.delete_secret(SecretId=keeper)
     [finding] = findings(node, name)
@@ -101,3 +103,35 @@ def test_generated_keeps_a_url_that_was_written_later(make_node):
     assert checked.returncode == 1 and "is a URL" in checked.stdout + checked.stderr
     assert "is a URL" in findings(own_node, name)[0]["text"]
     assert sm.get_secret_value(SecretId=name)["SecretString"] == url
+
+
+@pytest.mark.parametrize("steps_done", [1, 3])
+def test_the_node_withholds_a_step_of_generated_that_would_replace_a_url(node, sm, name, steps_done):
+    first = sm.create_secret(Name=name, SecretString="first")["VersionId"]
+    url = sm.put_secret_value(SecretId=name, SecretString="postgres://app:secret@db/shop", VersionStages=["draft"])
+    function = register(node, "conclave.generated")
+    sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
+    for _ in range(steps_done):
+        Invocation(node, function).perform_step("new").end()
+    sm.update_secret_version_stage(
+        SecretId=name, VersionStage="AWSCURRENT", MoveToVersionId=url["VersionId"], RemoveFromVersionId=first
+    )
+    # A runner of release 0.13.0 would not look at the value.
+    assert not receive(node, function, SupportsFollowers=False)
+    assert "is a URL" in rotation(node, name)["Events"][-1]["Detail"]
+
+
+def test_generated_cannot_end_a_lockout(node, sm, name):
+    sm.create_secret(Name=name, SecretString="first")
+    function = register(node, "conclave.postgresql-single-user")
+    schedule(sm, name, function)
+    Invocation(node, function).end(error="refused", report={"FailedStage": "login", "Refusal": "current"})
+    cli = SecretCLI(node.client_environment())
+    assert "cannot repair" in cli.refusal("rotate", name, "--function", register(node, "conclave.generated"))
+
+    node.client(service="lambda").update_function_configuration(FunctionName=function, Handler="conclave.generated")
+    call(node, "TestRotation", SecretId=name)
+    assert not receive(node, function)
+    assert "cannot repair" in rotation(node, name)["Events"][-1]["Detail"]
+    assert [found["code"] for found in findings(node, name)] == ["rotation-lockout"]
+    sm.delete_secret(SecretId=name)

@@ -37,11 +37,9 @@ extension ComparisonQueries {
         summary.attributes["description"] = record.description.map { Array($0.utf8) }
         summary.attributes["type"] = record.type.map { Array($0.utf8) }
         summary.attributes["deletion"] = record.deletion.map { Array("\($0.date.millisecondsSince1970)".utf8) }
-        if var rotation = try store.rotations.rotation(of: record.number, in: txn)?.replicatedRotation {
+        // A region or a snapshot of an earlier level has no binding, and a rotation without one binds by itself.
+        if var rotation = try store.rotations.rotation(of: record.number, in: txn)?.replicatedRotation?.belowLevel13 {
             rotation.isDormant = false
-            // A region or a snapshot of an earlier level has no binding, and a rotation without one binds by itself.
-            rotation.settings.boundLogin = nil
-            rotation.settings.isOffByDeletion = false
             summary.attributes["rotation", default: []].write(rotation)
         }
         guard withHistory else { return summary }

@@ -48,12 +48,8 @@ extension ReplicaQueries {
     func rotation(_ rotation: ReplicatedRotation?, forRegion name: String, in txn: borrowing ReadTransaction) throws
         -> ReplicatedRotation?
     {
-        guard var readable = rotation, readable.settings.boundLogin != nil || readable.settings.isOffByDeletion,
-            try level(ofRegion: name, in: txn) ?? .v0_1 < .v0_14
-        else { return rotation }
-        readable.settings.boundLogin = nil
-        readable.settings.isOffByDeletion = false
-        return readable
+        guard let rotation else { return nil }
+        return try level(ofRegion: name, in: txn) ?? .v0_1 < .v0_14 ? rotation.belowLevel13 : rotation
     }
 }
 
@@ -64,14 +60,15 @@ extension Transition {
         _ = try requireRegion(name, in: txn)
         let oldLevel = try store.replicas.level(ofRegion: name, in: txn) ?? .v0_1
         try put(RegionLevel(level: level), at: RegionLevel.key(of: name), in: &txn)
-        if oldLevel < .v0_14, min(level, mutation.level) >= .v0_14 { try enqueueBoundSecrets(for: name, in: &txn) }
+        if oldLevel < .v0_14, min(level, mutation.level) >= .v0_14 { try enqueueRotations(for: name, in: &txn) }
         return .done
     }
 
-    /// Queues the secrets whose binding the region could not read until now.
-    private mutating func enqueueBoundSecrets(for region: String, in txn: inout WriteTransaction) throws {
+    /// Queues the secrets whose rotation the region could not read whole until now.
+    private mutating func enqueueRotations(for region: String, in txn: inout WriteTransaction) throws {
         for number in try replicatedNumbers(in: txn, where: { $0.replica(in: region) != nil }) {
-            guard try store.rotations.rotation(of: number, in: txn)?.settings?.boundLogin != nil,
+            guard let rotation = try store.rotations.rotation(of: number, in: txn)?.replicatedRotation,
+                rotation != rotation.belowLevel13,
                 let row = try replicationRow(number, in: txn), let replica = row.replication.replica(in: region)
             else { continue }
             try enqueueDelivery(replica, of: row.resource, in: &txn)

@@ -191,6 +191,9 @@ struct InvocationAssignment: OutputStructure {
             self.isTest = isTest
             let address = SecretAddress(
                 key: SecretKey(account: invocation.key.account, name: secret.name), suffix: secret.suffix)
+            if let record = try call.store.runQuery({ try $0.secrets.record(at: address) }) {
+                try call.requireReplaceableValue(of: record, by: function)
+            }
             let author = try FunctionRole(of: function, call).sessionARN(call)
             let versions = try call.store.runQuery {
                 try StepVersions(token: token, of: address, author: author, in: $0)

@@ -14,8 +14,7 @@ extension Transition {
         if rotation.run?.owns(record.unfinishedVersion, at: mutation.level) == false {
             rotation.abandon("A replica had a later state of the secret.", at: mutation.at)
         }
-        rotation.settings = replicated.settings
-        rotation.lastRotatedAt = replicated.lastRotatedAt
+        rotation.adopt(replicated, of: record.reference, at: mutation.at)
         rotation.currentVersion = record.version(labelled: .current)?.id
         if replicated.settings.isEnabled {
             rotation.scheduleNextWindow(after: rotation.lastRotatedAt ?? mutation.at)
@@ -26,7 +25,7 @@ extension Transition {
             }
             rotation.resume()
         } else {
-            rotation.disable(at: mutation.at)
+            rotation.disable(at: mutation.at, keepsLockout: replicated.isOffAndLockedOut)
         }
         rotation.dormancy = replicated.isDormant ? Dormancy(of: record, role: .primary, since: mutation.at) : nil
         try save(rotation, of: record, replacing: originalRotation, in: &txn)

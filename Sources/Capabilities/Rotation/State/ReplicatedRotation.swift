@@ -1,5 +1,6 @@
 package import LMDB
 package import Secrets
+internal import RotationClient
 import State
 
 /// The rotation settings that a replica secret copies from its primary. A replica is never rotated itself.
@@ -8,11 +9,41 @@ package struct ReplicatedRotation: Equatable, Sendable {
     var lastRotatedAt: Timestamp?
     /// Whether the primary has a ``Dormancy``.
     package var isDormant = false
+    /// See ``SecretRotation/isOffAndLockedOut``.
+    package var isOffAndLockedOut = false
+
+    /// What a region or a snapshot below level `.v0_14` can hold of this.
+    package var belowLevel13: Self {
+        Self(
+            settings: RotationSettings(
+                function: settings.function, rules: settings.rules, isEnabled: settings.isEnabled),
+            lastRotatedAt: lastRotatedAt, isDormant: isDormant)
+    }
 }
 
 extension SecretRotation {
     package var replicatedRotation: ReplicatedRotation? {
-        settings.map { ReplicatedRotation(settings: $0, lastRotatedAt: lastRotatedAt, isDormant: isDormant) }
+        settings.map {
+            ReplicatedRotation(
+                settings: $0, lastRotatedAt: lastRotatedAt, isDormant: isDormant, isOffAndLockedOut: isOffAndLockedOut)
+        }
+    }
+
+    /// Whether a lockout must travel with the secret, because no check would find it again in another region. Never
+    /// true below level `.v0_14`.
+    var isOffAndLockedOut: Bool { settings?.isEnabled == false && (isLockedOut || hasReplacedBoundPassword) }
+
+    /// Takes another region's settings and lockout. A region below level `.v0_14` sends no binding, so this one's stays.
+    mutating func adopt(_ replicated: ReplicatedRotation?, of secret: SecretReference, at now: Timestamp) {
+        let (boundLogin, wasOffAndLockedOut) = (settings?.boundLogin, isOffAndLockedOut)
+        settings = replicated?.settings
+        settings?.boundLogin = replicated?.settings.boundLogin ?? boundLogin
+        lastRotatedAt = replicated?.lastRotatedAt
+        if replicated?.isOffAndLockedOut == true {
+            recordRefusedLogin(of: secret, at: now)
+        } else if wasOffAndLockedOut {
+            login = nil
+        }
     }
 }
 
@@ -22,8 +53,7 @@ extension Transition {
     ) throws {
         let originalRotation = try store.rotations.rotation(of: record, in: txn)
         var updatedRotation = originalRotation
-        updatedRotation.settings = replicated?.settings
-        updatedRotation.lastRotatedAt = replicated?.lastRotatedAt
+        updatedRotation.adopt(replicated, of: record.reference, at: mutation.at)
         updatedRotation.dormancy =
             replicated?.isDormant == true
             ? Dormancy(of: record, role: .replica, since: originalRotation.dormancy?.since ?? mutation.at) : nil
@@ -36,7 +66,7 @@ extension Transition {
         guard let originalRotation = try store.rotations.rotation(of: record.number, in: txn) else { return }
         var updatedRotation = originalRotation
         updatedRotation.abandon("Another region has taken the secret over.", at: mutation.at)
-        updatedRotation.disable(at: mutation.at)
+        updatedRotation.disable(at: mutation.at, keepsLockout: originalRotation.isOffAndLockedOut)
         updatedRotation.currentVersion = record.version(labelled: .current)?.id
         try save(updatedRotation, of: record, replacing: originalRotation, in: &txn)
     }

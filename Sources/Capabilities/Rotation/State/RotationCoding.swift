@@ -19,6 +19,8 @@ private let dormantMarker: UInt8 = 2
 private let boundLoginMarker: UInt8 = 0x80
 /// Added to the same byte for ``RotationSettings/isOffByDeletion``.
 private let offByDeletionMarker: UInt8 = 0x40
+/// Added to the same byte for ``ReplicatedRotation/isOffAndLockedOut``.
+private let lockedOutMarker: UInt8 = 0x20
 /// Precedes the verdict of a ``LoginStatus`` that ends with the properties of level `.v0_13`.
 private let extendedLoginMarker: UInt8 = 0x80
 
@@ -237,41 +239,45 @@ extension RotationCheck: ByteCodable {
 
 extension ReplicatedRotation: ByteCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
-        let (settings, isDormant) = try RotationSettings.read(from: &reader)
-        self.init(settings: settings, lastRotatedAt: try reader.read(), isDormant: isDormant)
+        let (settings, isDormant, isLockedOut) = try RotationSettings.read(from: &reader)
+        self.init(
+            settings: settings, lastRotatedAt: try reader.read(), isDormant: isDormant, isOffAndLockedOut: isLockedOut)
     }
 
     package func write(to bytes: inout some ByteWriter) {
-        settings.write(to: &bytes, isDormant: isDormant)
+        settings.write(to: &bytes, isDormant: isDormant, isLockedOut: isOffAndLockedOut)
         bytes.write(optional: lastRotatedAt) { $0.write($1) }
     }
 }
 
 extension RotationSettings: ByteCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
-        let (settings, isDormant) = try Self.read(from: &reader)
-        guard !isDormant else { throw .unknownValue }
+        let (settings, isDormant, isLockedOut) = try Self.read(from: &reader)
+        guard !isDormant, !isLockedOut else { throw .unknownValue }
         self = settings
     }
 
-    package func write(to bytes: inout [UInt8]) { write(to: &bytes, isDormant: false) }
+    package func write(to bytes: inout [UInt8]) { write(to: &bytes, isDormant: false, isLockedOut: false) }
 
-    fileprivate static func read(from reader: inout ByteReader) throws(DecodingFailure) -> (Self, isDormant: Bool) {
+    fileprivate static func read(from reader: inout ByteReader) throws(DecodingFailure) -> (
+        Self, isDormant: Bool, isLockedOut: Bool
+    ) {
         var settings = Self(function: try reader.functionNameOrARN(), rules: try reader.read(), isEnabled: false)
         let byte = try reader.number(UInt8.self)
-        let state = byte & ~(boundLoginMarker | offByDeletionMarker)
+        let state = byte & ~(boundLoginMarker | offByDeletionMarker | lockedOutMarker)
         guard state <= dormantMarker else { throw .unknownValue }
         settings.isEnabled = state == 1
         settings.isOffByDeletion = byte & offByDeletionMarker != 0
         if byte & boundLoginMarker != 0 { settings.boundLogin = try BoundLogin(from: &reader) }
-        return (settings, state == dormantMarker)
+        return (settings, state == dormantMarker, byte & lockedOutMarker != 0)
     }
 
-    fileprivate func write(to bytes: inout some ByteWriter, isDormant: Bool) {
+    fileprivate func write(to bytes: inout some ByteWriter, isDormant: Bool, isLockedOut: Bool) {
         bytes.write(function)
         bytes.write(optional: rules) { $1.write(to: &$0) }
         var state: UInt8 = isDormant ? dormantMarker : isEnabled ? 1 : 0
         if isOffByDeletion { state |= offByDeletionMarker }
+        if isLockedOut { state |= lockedOutMarker }
         bytes.write(boundLogin == nil ? state : state | boundLoginMarker)
         boundLogin?.write(to: &bytes)
     }

@@ -50,13 +50,16 @@ struct RotationGroup: RowGroup {
             let kind: Kind = dormancy.role == .replica ? .dormantAtPrimary : .dormant
             return [Self(kind: kind, account: dormancy.account): dormancy.since]
         }
+        var groups: [Self: Timestamp] = [:]
+        // A lockout may have come from another region, whose function the rotation still names.
+        if let since = rotation.login?.lockedOutSince, let account = rotation.functionSource?.key.account {
+            groups[Self(kind: .lockedOut, account: account)] = since
+        }
         // Skips replica secrets, whose function ARN names another region.
         guard let settings = rotation.settings,
             let account = FunctionARN(settings.function, in: store.scope)?.key.account
-        else { return [:] }
-        var groups: [Self: Timestamp] = [:]
+        else { return groups }
         groups[Self(kind: .passwordNotCurrent, account: account)] = rotation.unfinishedPasswordEvent?.at
-        groups[Self(kind: .lockedOut, account: account)] = rotation.login?.lockedOutSince
         guard settings.isEnabled else { return groups }
         groups[Self(kind: .scheduled, account: account)] = rotation.window?.upperBound
         if rotation.window == nil {

@@ -31,6 +31,16 @@ extension SecretRotation {
         return attempts.last { $0.kind == .stepDone } ?? events.last { $0.isCheck(thatLoggedInWith: .pending) }
             ?? attempts.prefix(1).first { $0.report.failedStage == .timeout }
     }
+
+    /// Whether a single user's password was replaced with one that is not current, whichever function the secret has
+    /// by now. Only a built-in database function reports a working login.
+    var hasReplacedBoundPassword: Bool {
+        isBoundToSinglePassword && unfinishedPasswordEvent?.report.workingLogins.isEmpty == false
+    }
+
+    var isBoundToSinglePassword: Bool {
+        settings?.boundLogin.map { $0.administrator == nil && $0.engine != .valkey } == true
+    }
 }
 
 extension RotationEvent {

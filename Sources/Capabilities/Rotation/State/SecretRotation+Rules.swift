@@ -54,10 +54,10 @@ extension SecretRotation {
     }
 
     /// Disables rotation. Labels and versions are kept, so that the run can resume later (behaviour 3.14).
-    mutating func disable(at now: Timestamp) {
+    mutating func disable(at now: Timestamp, keepsLockout: Bool = false) {
         settings?.isEnabled = false
         window = nil
-        login = nil
+        if keepsLockout { endLoginDoubtUnlessLockedOut() } else { login = nil }
         dormancy = nil
         evidence?.unprovenSince = nil
         evidence?.isCheckPending = false

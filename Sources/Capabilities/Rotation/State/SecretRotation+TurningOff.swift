@@ -10,10 +10,7 @@ extension SecretRotation {
         let wasOn = isEnabledOrDormant || settings?.isOffByDeletion == true
         // A function cannot read a deleted secret.
         let awaitsCheck = login?.awaitsCheck == true && !isDeletion
-        endLoginDoubtUnlessLockedOut()
-        let lockout = login
-        disable(at: now)
-        login = lockout
+        disable(at: now, keepsLockout: true)
         if awaitsCheck { login?.requestCheck() }
         settings?.isOffByDeletion = isDeletion && wasOn
     }

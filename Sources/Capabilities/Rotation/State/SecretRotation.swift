@@ -133,6 +133,8 @@ package final class RotationSummary: SecretAnnex {
     package let nextRotationAt: Timestamp?
     package let isTestInProgress: Bool
     let isDormant: Bool
+    /// Clients do not see this, but its change must reach the secret's replicas.
+    private let isOffAndLockedOut: Bool
     /// The version that has AWSPENDING and no value yet.
     package let emptyVersion: SecretVersion?
 
@@ -142,6 +144,7 @@ package final class RotationSummary: SecretAnnex {
         nextRotationAt = rotation.window?.upperBound
         isTestInProgress = rotation.run?.isTest == true
         isDormant = rotation.isDormant
+        isOffAndLockedOut = rotation.isOffAndLockedOut
         emptyVersion = rotation.run.flatMap { run in
             if run.hasValue { return nil }
             return SecretVersion(
@@ -153,8 +156,8 @@ package final class RotationSummary: SecretAnnex {
     package var readOnlyReason: (region: String, refusal: StoreFailure)? { nil }
 
     package static func == (a: RotationSummary, b: RotationSummary) -> Bool {
-        (a.settings, a.lastRotatedAt, a.nextRotationAt, a.emptyVersion, a.isDormant) == (
-            b.settings, b.lastRotatedAt, b.nextRotationAt, b.emptyVersion, b.isDormant
+        (a.settings, a.lastRotatedAt, a.nextRotationAt, a.emptyVersion, a.isDormant, a.isOffAndLockedOut) == (
+            b.settings, b.lastRotatedAt, b.nextRotationAt, b.emptyVersion, b.isDormant, b.isOffAndLockedOut
         )
     }
 }

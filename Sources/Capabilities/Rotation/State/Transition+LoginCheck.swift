@@ -54,7 +54,8 @@ extension Transition {
         let isAfterRecovery = login?.isAfterRecovery == true
         if support != .supported { rotation.evidence?.isCheckPending = false }
         switch support {
-        case .noLogin: rotation.login = nil
+        case .noLogin where mutation.level < .v0_14: rotation.login = nil
+        case .noLogin: rotation.endLoginDoubtUnlessLockedOut()
         case .unsupported where !isAfterRecovery: rotation.endLoginDoubtUnlessLockedOut()
         case .unsupported:
             rotation.login?.isCheckPending = false

@@ -58,9 +58,11 @@ struct LockoutFindings: Sendable {
         String, Advice
     ) {
         let text = "The database refuses the secret's current login, so applications cannot log in."
-        guard try store.rotations.rotatesSharedLogin(rotation, in: txn) else {
+        guard rotation.functionSource?.region == store.scope.region,
+            try store.rotations.rotatesSharedLogin(rotation, in: txn)
+        else {
             return (
-                text + " Its function is gone. Correct the login, and set the rotation up again.",
+                text + " No function here can check it. Correct the login, and set the rotation up again.",
                 { "conclave secret rotate \($0)" }
             )
         }
@@ -145,6 +147,10 @@ extension RotationQueries {
                 && !rotation.events.contains { $0.kind == .stepFailed && $0.at >= since }
         }
         if isProgressing == true, now < since.adding(milliseconds: Self.lockoutGraceMilliseconds) { return false }
-        return try databaseFunctionKind(of: rotation, in: txn) == .replacesPassword
+        guard let source = rotation.functionSource, let function = try function(of: source, in: txn) else {
+            return rotation.isBoundToSinglePassword
+        }
+        return DatabaseFunctionKind(handler: function.content.handler) == .replacesPassword
+            || rotation.hasReplacedBoundPassword
     }
 }
