@@ -12,7 +12,7 @@ import pytest
 
 from support.databases import Database, Login, MariaDB, PostgreSQL, program, running_database
 from support.debian import unpack_packages
-from support.functions import call, command, register
+from support.functions import call, command, receive, register, rotation
 from support.marks import LONG
 from support.node import Node, new_value
 from support.relay import relay, suffix_pooler
@@ -82,6 +82,12 @@ class Secret:
         refusal = self.cli.refusal("rotate", self.name, "--yes", *options)
         assert self.value == before
         return refusal
+
+    def rotate_without_a_plan(self) -> None:
+        """Rotates as offboarding and Terraform do."""
+        before = self.value
+        self.sm.rotate_secret(SecretId=self.name)
+        wait_for(lambda: self.value != before and rotation(self.node, self.name)["State"] == "idle", 30, "a rotation")
 
     def check(self) -> str:
         done = command(self.node, "rotation", "check", self.name)
@@ -198,7 +204,12 @@ def test_users_alternate_only_once_the_login_names_its_database(conclave, postgr
 
     # A later edit meets the same check in the runner.
     members = {} if shape == "url" else secret.members
-    secret.put({key: members[key] for key in without} if members else secret.value.removesuffix(f"/{database}"))
+    edited = (
+        json.dumps({key: members[key] for key in without}) if members else secret.value.removesuffix(f"/{database}")
+    )
+    done = secret.cli.attempt("set", secret.name, typed=edited.encode())
+    assert done.returncode != 0 and b"does not name the database" in done.stderr
+    secret.put(edited)
     before = secret.value
     secret.sm.rotate_secret(SecretId=secret.name)
     wait_for(lambda: "names no database" in command(conclave, "rotation", "show", secret.name).stdout, 30, "a failure")
@@ -240,6 +251,31 @@ def test_earlier_rotation_without_a_database_rotates_back_and_stops(conclave, po
     secret.put(f"{secret.value}/{login['username']}")
     secret.rotate()
     assert "_clone" in secret.value and psql(secret.value) == login["username"]
+
+
+@LONG
+def test_plain_json_login_that_loses_its_database_stops(conclave, postgres):
+    login = owner_of_database(postgres)
+    secret = Secret(conclave, login.with_changes(dbname=login["username"], masterarn=keeper(conclave, postgres)))
+    secret.rotate()
+    secret.rotate()
+    secret.put({key: value for key, value in secret.members.items() if key != "dbname"})
+    assert 'Add "dbname"' in secret.refusal() and psql(url_of(secret.members)) == login["username"]
+
+
+@LONG
+def test_earlier_url_without_a_database_goes_on_while_sessions_name_one(conclave, postgres):
+    login = postgres.new_user().with_changes(dbname=None, ssl=None)
+    secret = Secret(conclave, URL.format(**login))
+    secret.set_up_without_addresses(
+        "postgresql-alternating-users", LOGIN_SHAPE="url", ADMIN_SECRET=keeper(conclave, postgres)
+    )
+    secret.rotate()
+    postgres.sql("CREATE DATABASE {username}".format(**login))
+    for _ in range(2):
+        with closing(postgres.connect(login.with_changes(dbname="shop", **credentials(secret.value)))):
+            assert command(conclave, "rotation", "check", secret.name).returncode == 0
+            secret.rotate()
 
 
 @LONG
@@ -315,6 +351,60 @@ def test_url_without_a_password_changes_its_user(conclave, postgres):
 
 
 @LONG
+def test_runner_of_an_earlier_release_gets_no_step_that_changes_a_user_in_a_url(node, sm):
+    variables = {
+        "LOGIN_SHAPE": "members",
+        "LOGIN_SOURCES": "password=P,username=U,user=URL",
+        "LOGIN_ADDRESSES": "db:5432",
+    }
+    function = register(node, "conclave.postgresql-alternating-users", variables=variables)
+    sm.rotate_secret(SecretId=Secret(node, "{}").name, RotationLambdaARN=function)
+    assert not receive(node, function, wait=1, SupportsFollowers=False) and receive(node, function, wait=2)
+
+
+@LONG
+@pytest.mark.parametrize("member", ["moved", "user"])
+def test_member_that_no_plan_has_confirmed_is_a_copy_and_holds_no_answer_to_a_leak(conclave, postgres, member):
+    login = postgres.new_user()
+    secret = Secret(conclave, variables(login) | {"PGDATABASE": "shop", "URL": URL.format(**login) + "/shop"})
+    secret.rotate("--every", "30d", "--admin", keeper(conclave, postgres))
+    name, value = {
+        "moved": ("URL", secret.members["URL"].replace(f":{postgres.port}/", ":1/")),
+        "user": ("DB_USER_READ", secret.members["PGUSER"]),
+    }[member]
+    secret.put(secret.members | {name: value})
+    assert (
+        name in secret.refusal()
+        and call(conclave, "DescribeRotation", SecretId=secret.name, CountCopies=True)["CopyCount"] == 1
+    )
+    leaked = url_of(secret.members)
+    output = secret.rotate("--force")
+    assert f"{secret.name}#{name}" in output and "run this command again" in output and psql(leaked) == "shop"
+    secret.rotate_without_a_plan()
+    assert secret.members[name] == value and psql(url_of(secret.members)) == "shop" != psql(leaked)
+
+
+@LONG
+def test_earlier_rotation_reports_the_url_of_another_server(conclave, postgres):
+    login = postgres.new_user()
+    with running_database(PostgreSQL) as other:
+        other.add(login)
+        urls = {
+            name: URL.format(**login.with_changes(port=port)) + "/shop"
+            for name, port in [("A", postgres.port), ("B", other.port)]
+        }
+        urls["B"] += "?sslmode=disable"
+        secret = Secret(conclave, urls)
+        secret.set_up_without_addresses("postgresql-single-user", LOGIN_SHAPE="members", LOGIN_SOURCES="url=A,url=B")
+        assert "--same-database" in secret.refusal() and psql(secret.members["B"]) == "shop"
+        secret.rotate_without_a_plan()
+        assert "The server of the member B refuses its password" in secret.check()
+        secret.put(secret.members | {"B": urls["B"]})
+        secret.rotate("--not-a-copy", f"{secret.name}#B")
+        assert [*map(psql, secret.members.values())] == ["shop", "shop"]
+
+
+@LONG
 def test_url_at_another_address_rotates_only_while_that_is_confirmed(conclave, postgres):
     login = postgres.new_user()
     with relay(postgres.port) as port:
@@ -340,6 +430,8 @@ def test_earlier_rotation_goes_on_with_its_pooler(conclave, postgres):
         urls = {"A": URL.format(**login) + "/shop", "B": URL.format(**login.with_changes(port=port)) + "/shop"}
         secret = Secret(conclave, urls)
         secret.set_up_without_addresses("postgresql-single-user", LOGIN_SHAPE="members", LOGIN_SOURCES="url=A,url=B")
+        secret.rotate_without_a_plan()
+        assert command(conclave, "rotation", "check", secret.name).returncode == 0
         assert "--same-database" in secret.rotate()
         assert secret.members["B"] != urls["B"] and psql(secret.members["B"]) == "shop"
         secret.rotate("--same-database", f"127.0.0.1:{port}")

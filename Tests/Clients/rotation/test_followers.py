@@ -22,13 +22,13 @@ from support.grants import Person, put_grant
 from support.keys import user
 from support.marks import LONG, long_cases
 from support.node import Node, executable, new_name, plain_environment
-from support.relay import suffix_pooler
+from support.relay import relay, suffix_pooler
 from support.runner import running_runner
 from support.running import running_node
 from support.secret_cli import SecretCLI, current_value, deny, labels, make_folder
 from support.sign_in import ScriptedProvider, enable
 from support.stored_logins import SHAPES, Engine, PostgreSQLEngine, RedisEngine
-from support.undo import moment, undo
+from support.undo import destroy, moment, undo
 from support.valkey import Servers
 from support.waiting import wait_for
 
@@ -178,6 +178,22 @@ def test_url_behind_a_pooler_follows_once_that_is_named_and_keeps_its_suffix(con
 
 
 @LONG
+def test_move_of_the_database_names_the_follower_at_the_former_address(conclave, postgres):
+    app = Application(conclave, postgres)
+    app.rotate("--yes")
+    with relay(postgres.server.port) as port:
+        moved = {
+            name: app.url(name).replace(f":{postgres.server.port}/", f":{port}/") for name in (app.owner, app.follower)
+        }
+        app.cli("set", app.owner, "--new-login", typed=moved[app.owner].encode())
+        options = ("--host", f"127.0.0.1:{port}", "--yes")
+        assert f"{app.follower} still names the former server" in app.cli.refusal("rotate", app.owner, *options)
+        app.cli("set", app.follower, typed=moved[app.follower].encode())
+        app.rotate(*options)
+        assert f":{port}/" in app.url() and app.works() and not app.works(moved[app.follower])
+
+
+@LONG
 def test_url_without_a_database_cannot_follow_alternating_users(conclave, postgres):
     app = Application(conclave, postgres)
     app.sm.put_secret_value(SecretId=app.follower, SecretString=postgres.url(app.login.with_changes(dbname=None)))
@@ -261,6 +277,54 @@ def test_denied_follower_has_a_finding_and_catches_up(make_node, postgres, tmp_p
         app.rotate()
         assert app.works() and app.url().split("@")[0] == app.url(app.owner).split("@")[0]
         wait_for_no_finding(node, COPY)
+
+
+@LONG
+def test_denied_follower_holds_the_rotation_that_would_lock_it_out(make_node, postgres, tmp_path):
+    node = make_node(options=WATCHED).start()
+    app = Application(node, postgres)
+    with runner(node, postgres, tmp_path):
+        app.rotate("--every", "30d", "--yes")
+        before = app.url()
+        app.deny_role()
+        finding = wait_for_finding(node, COPY, confidential=True)
+        assert "no scheduled rotation starts" in finding["text"] and "may not write it" in finding["advice"]
+        assert app.follower in app.cli.refusal("rotate", app.owner) and app.works(before)
+        app.sm.delete_resource_policy(SecretId=app.follower)
+        wait_for_no_finding(node, COPY)
+        app.rotate()
+        assert app.url() != before and app.works()
+
+
+@LONG
+def test_undo_gives_a_destroyed_follower_the_current_login(backed_up, postgres, tmp_path):
+    app = Application(backed_up, postgres)
+    with runner(backed_up, postgres, tmp_path):
+        app.rotate("--yes")
+        since = moment()
+        destroy(app.sm, app.follower)
+        app.rotate()
+    for _ in range(2):
+        undo(backed_up, since, "--prefix", app.folder)
+        assert app.works() and without_login(app.url()) == without_login(app.first)
+
+
+@LONG
+@pytest.mark.parametrize("change", ["destroyed", "another login"])
+def test_offboarding_ends_the_login_of_a_former_follower(conclave, postgres, provider: ScriptedProvider, change):
+    enable(conclave, provider)
+    app, team = Application(conclave, postgres, "members"), new_name("team")
+    app.rotate("--every", "30d", "--yes", *app.administrator())
+    put_grant(conclave, Team=team, Pattern=app.follower)
+    person = Person(conclave, provider, team)
+    read = person.sm.get_secret_value(SecretId=app.follower)["SecretString"]
+    if change == "destroyed":
+        destroy(app.sm, app.follower)
+    else:
+        app.sm.put_secret_value(SecretId=app.follower, SecretString=postgres.url(postgres.new_login()))
+    assert known(conclave, person.email, "laptop")["ENV"] == "current"
+    offboard(conclave, person.email, "--rotate", place="laptop")
+    assert not app.works(read) and "ENV" not in known(conclave, person.email, "laptop")
 
 
 @LONG

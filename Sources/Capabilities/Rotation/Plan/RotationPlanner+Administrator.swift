@@ -58,7 +58,8 @@ extension RotationPlanner {
         guard let own = login.server, server.description.lowercased() == own.description.lowercased() else {
             throw LoginRefusal(
                 .administrator,
-                "\(name) is for \(server), and must name \(login.server?.description ?? "the same server") exactly.")
+                "\(name) is for \(server), and must name \(login.server?.description ?? "the same server") exactly. "
+                    + "If the database has moved, run 'conclave secret edit \(name)'.")
         }
         guard user != login.user, DatabaseLogin.otherUser(than: user) != login.user else {
             throw LoginRefusal(

@@ -67,6 +67,15 @@ extension RotationPlanner {
                 elsewhere.append((secret.name, url.parts))
             }
         }
+        if let former = result.formerLogin?.server.description,
+            let place = elsewhere.first(where: { $0.parts.isAt(former) })
+        {
+            throw LoginRefusal(
+                .address,
+                "\(place.name) still names the former server, \(former). Store the new address there too, with "
+                    + "'conclave secret edit \(place.name)'. Confirm the former address only if it still leads to this database.",
+                members: [place.parts.address])
+        }
         guard elsewhere.isEmpty else { throw LoginRefusal.otherAddresses(elsewhere) }
         let isRuledOut = listed.contains { shape.isNotCopy($0.name, member: nil) }
         guard mayChange, isRuledOut || !Set(result.followers.live).isSubset(of: listed) else { return }

@@ -21,7 +21,8 @@ struct SecretRotate: AsyncParsableCommand {
             a new plan, which --yes confirms only together with --host or --user.
 
             The command refuses to end a copy of the login in another secret. After a leak, --force rotates at once, \
-            and names the copies that stop working.
+            and names the copies that stop working. With alternating users, Valkey or Redis, the leaked login works \
+            until you rotate a second time.
 
             With one user, logins fail until the application has read the new password; --admin avoids that. If a \
             rotation is unfinished, this command retries and finishes that one. The schedule, its window, the function \
@@ -128,11 +129,23 @@ struct SecretRotate: AsyncParsableCommand {
         let outcome = Outcome(
             name: metadata.name, arn: metadata.arn, versionId: version,
             function: description?["RotationLambdaARN"]?.text, nextRotation: description?.time("NextRotationDate"))
+        if force, await keepsPreviousLogin(outcome.function, setup.functionClient) {
+            FileHandles.printToStandardError(
+                "The previous login may work until the next rotation. If that one has leaked, run this command again.")
+        }
         let next =
             outcome.nextRotation.map { " The next rotation is due by \($0)." }
             ?? (description == nil ? "" : " It has no schedule; --every sets one.")
         try CommandReport(outcome, text: "Rotated \(outcome.name), version \(version).\(next)\n").print(
             as: options.format)
+    }
+
+    /// True unless the function is known to end the previous value at once.
+    private func keepsPreviousLogin(_ function: String?, _ client: APIClient) async -> Bool {
+        guard let function, let handler = try? await client.configuration(ofFunction: function)?.json?["Handler"]?.text,
+            let kind = BuiltInFunction(handler: handler)
+        else { return true }
+        return kind.takesLoginShape && ![.postgreSQLSingleUser, .mySQLSingleUser].contains(kind)
     }
 
     /// Returns the notes of the rotation's steps.
