@@ -10,14 +10,15 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from support.audit import wait_for_records
+from support.audit import records, wait_for_records
 from support.databases import Database, Login, PostgreSQL, running_database
 from support.denials import signed_call
 from support.findings import SECONDS, findings_with_code, warnings
-from support.functions import call, rotation
-from support.keys import SHORT
+from support.functions import Invocation, call, rotation
+from support.keys import SHORT, user
 from support.marks import LONG
 from support.node import Node, new_name, new_value
+from support.owned_logins import OwnedLogin
 from support.runner import running_runner
 from support.running import running_node
 from support.secret_cli import SecretCLI, current_value, granted_user, make_folder
@@ -84,6 +85,65 @@ def test_a_plan_confirms_no_guess_of_another_team_s_password(node, sm):
     answer = plan_as(node, reader, own + "right")
     assert (answer["Status"], answer["Copies"], answer["PossibleCopies"]) == ("ready", [], [])
     assert "UnreadableCopies" not in answer
+
+
+def assert_schedule_waits(node: Node, name: str) -> None:
+    wait_for(lambda: rotation(node, name).get("NextTryDate", math.inf) < time.time() - 3, 20, "the rotation to be late")
+    assert "AWSPENDING" not in str(node.client().describe_secret(SecretId=name)["VersionIdsToStages"])
+
+
+def schedule_soon(node: Node, owned: OwnedLogin) -> None:
+    rules = {"ScheduleExpression": "rate(8 seconds)"}
+    owned.sm.rotate_secret(SecretId=owned.name, RotationRules=rules, RotateImmediately=False)
+    Invocation(node, owned.function).end()
+
+
+@LONG
+@pytest.mark.parametrize("cause", ["pasted value", "disabled key"])
+def test_a_rotation_goes_on_waiting_while_its_login_cannot_be_read(tmp_path, cause):
+    with running_node(tmp_path, options=SHORT) as node:
+        owned, kms = OwnedLogin(node, "url"), node.client(service="kms")
+        call(node, "BindLogin", SecretId=owned.name, Login=plan(node, owned.name)["Binding"])
+        key = kms.create_key()["KeyMetadata"]["Arn"]
+        node.client(service="lambda").update_function_configuration(FunctionName=owned.function, KMSKeyArn=key)
+        make_folder(owned.sm, {"URL": owned.text()})
+        schedule_soon(node, owned)
+        if cause == "disabled key":
+            kms.disable_key(KeyId=key)
+        changes = {"host": "other.example.org"} if cause == "pasted value" else {"setting": "second"}
+        owned.sm.put_secret_value(SecretId=owned.name, SecretString=owned.text(**changes))
+        assert_schedule_waits(node, owned.name)
+
+
+@LONG
+def test_a_short_password_is_counted_only_for_those_who_may_rotate(own_node):
+    owned = OwnedLogin(own_node, "url")
+    owned.rotate(password="summer2026")
+    guess = make_folder(owned.sm, {"URL": owned.text()}) + "URL"
+    request = ("conclave", "DescribeRotation", {"SecretId": owned.name, "CountCopies": True})
+    for actions, count in (([], 0), (["secretsmanager:RotateSecret"], 1)):
+        somebody = user(own_node, "conclave:DescribeRotation", *actions)
+        assert signed_call(own_node, somebody.credentials, *request).json["CopyCount"] == count
+    wait_for(lambda: guess in str(findings_with_code(own_node, "login-copied")), SECONDS, "the operators' finding")
+    assert not findings_with_code(own_node, "rotation-has-copies")
+
+
+@LONG
+def test_the_record_of_a_forced_rotation_confirms_no_guess(node, sm):
+    owned = OwnedLogin(node, "url")
+    guess = owned.text(password=new_value())
+    hidden = make_folder(sm, {"URL": guess})
+    sm.create_secret(Name=owned.folder + "worker/URL", SecretString=guess)
+    sm.put_secret_value(SecretId=owned.name, SecretString=guess)
+    reader = granted_user(node, read=owned.folder)
+    signed_call(node, reader.credentials, "conclave", "PlanRotation", {"SecretId": owned.name, "Force": True})
+
+    def forced() -> list[str]:
+        found = map(str, records(node, "--action", "PlanRotation", "--secret", owned.name))
+        return [text for text in found if "forcedToEnd" in text]
+
+    (text,) = wait_for(forced, 30, "the record")
+    assert hidden not in text and "unreadable" not in text
 
 
 @pytest.fixture(scope="module")

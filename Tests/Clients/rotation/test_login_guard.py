@@ -14,7 +14,7 @@ import pytest
 from support.admin import admin_json
 from support.cluster import Cluster
 from support.databases import PostgreSQL, running_database
-from support.functions import rotation
+from support.functions import call, rotation
 from support.marks import LONG, long_cases
 from support.node import MARKER, executable, new_name, new_value
 from support.owned_logins import SHAPES, OwnedLogin
@@ -182,6 +182,18 @@ def test_write_that_has_not_passed_its_check_can_be_undone(node, sm):
     sm.put_secret_value(SecretId=owned.name, SecretString=owned.text(password=new_value()))
     SecretCLI(node.client_environment())("rollback", owned.name)
     assert owned.value() == owned.text()
+
+
+@LONG
+@pytest.mark.parametrize(
+    ("shape", "member", "is_found"),
+    [("url", "", True), ("members", "", True), ("password", "", False), ("members", "#PGPASSWORD", False)],
+)
+def test_copy_says_that_it_becomes_outdated_unless_the_rotation_finds_it(node, shape, member, is_found):
+    owned = OwnedLogin(node, shape)
+    status, output = run(node.client_environment(), "secret", "copy", owned.name + member, new_name() + "/COPY")
+    assert status == 0 and ("outdated" in output) != is_found, output
+    assert call(node, "DescribeRotation", SecretId=owned.name, CountCopies=True)["CopyCount"] == is_found
 
 
 @LONG

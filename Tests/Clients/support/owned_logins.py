@@ -54,8 +54,8 @@ class OwnedLogin:
         return self.sm.get_secret_value(SecretId=name or self.name)["SecretString"]
 
     def rotate(self, **changes: str) -> None:
-        """`changes` are the settings that have been written since the last rotation."""
-        self.login = self.login | changes | {"password": new_value()}
+        """`changes` are the settings that have been written since the last rotation, or the new password."""
+        self.login = self.login | {"password": new_value()} | changes
         self.sm.rotate_secret(SecretId=self.name, RotationLambdaARN=self.function)
         step = None
         while step != STEPS[-1]:

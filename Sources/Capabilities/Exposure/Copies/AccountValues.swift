@@ -12,6 +12,7 @@ struct AccountValues: Sendable {
     /// The last search for one rotating login.
     struct Search: Sendable {
         var use = LoginUse()
+        /// Nil if there was no shape to search with.
         var owner: SecretARN?
         var isEnabled = false
         fileprivate var query = ValueFilter.Query([])
@@ -23,7 +24,12 @@ struct AccountValues: Sendable {
         let name: String
         /// Nil if the value cannot be decrypted.
         var filter: ValueFilter?
+        /// Nil for a parameter.
+        var secretNumber: UInt64?
     }
+
+    /// How often the values that could not be decrypted are tried again, since their rows need not change.
+    private static let rereadInterval = Duration.seconds(60)
 
     private let store: StateStore
     private var entries: [CurrentValue.Row: Entry] = [:]
@@ -31,6 +37,8 @@ struct AccountValues: Sendable {
     /// The secrets with a function of any kind, which a change of that function may turn into logins.
     private var rotatedRows: Set<CurrentValue.Row> = []
     private var changedRows: Set<CurrentValue.Row> = []
+    private var unreadRows: Set<CurrentValue.Row> = []
+    private var rereadAt = ContinuousClock.now + rereadInterval
     private(set) var searches: [CurrentValue.Row: Search] = [:]
     private var outdatedSearches: Set<CurrentValue.Row> = []
 
@@ -53,6 +61,10 @@ struct AccountValues: Sendable {
 
     /// Reads the changed rows. What is left at the deadline waits for the next call.
     mutating func catchUp(until deadline: ContinuousClock.Instant? = nil) {
+        if rereadAt <= .now {
+            changedRows.formUnion(unreadRows)
+            rereadAt = .now + Self.rereadInterval
+        }
         for row in exchange(&changedRows, with: []) {
             if deadline.map({ .now < $0 }) == false { changedRows.insert(row) } else { read(row) }
         }
@@ -61,7 +73,7 @@ struct AccountValues: Sendable {
     /// Repeats the searches that a change has outdated. One that fails, or is left at the deadline, keeps its result.
     mutating func repeatSearches(until deadline: ContinuousClock.Instant? = nil) {
         for row in outdatedSearches where deadline.map({ .now < $0 }) != false {
-            guard let search = try? search(for: row, planned: nil) else { continue }
+            guard let search = try? search(for: row, planned: nil), search.owner != nil else { continue }
             searches[row] = search
             outdatedSearches.remove(row)
         }
@@ -71,20 +83,25 @@ struct AccountValues: Sendable {
         let old = entries.removeValue(forKey: row)
         var isLogin = false
         rotatedRows.remove(row)
+        if let number = old?.secretNumber { rowsBySecretNumber[number] = nil }
         do {
             if let value = try store.exposure.currentValue(at: row) {
-                entries[row] = Entry(name: value.name, filter: value.value == nil ? nil : value.filter)
+                entries[row] = Entry(
+                    name: value.name, filter: value.value == nil ? nil : value.filter,
+                    secretNumber: value.record?.number)
                 if let record = value.record {
                     rowsBySecretNumber[record.number] = row
                     let rotating = try store.rotations.rotatingLogin(of: record)
                     if rotating.hasFunction { rotatedRows.insert(row) }
-                    isLogin = rotating.shape != nil
+                    isLogin = rotating.shape != nil || rotating.isShapeUnknown
                 }
             }
         } catch {
             // A damaged row must not stop the search of the others.
-            entries[row] = Entry(name: old?.name ?? "")
+            entries[row] = Entry(name: old?.name ?? "", secretNumber: entries[row]?.secretNumber)
+            isLogin = searches[row] != nil || outdatedSearches.contains(row)
         }
+        if entries[row].map({ $0.filter == nil }) == true { unreadRows.insert(row) } else { unreadRows.remove(row) }
         if isLogin {
             outdatedSearches.insert(row)
         } else {
@@ -106,7 +123,7 @@ struct AccountValues: Sendable {
     /// The logins whose search is outdated, which after ``repeatSearches(until:)`` without a deadline means failed.
     var namesWithOutdatedSearch: [String] { outdatedSearches.compactMap { entries[$0]?.name } }
 
-    var unsearchedCount: Int { entries.values.count { $0.filter == nil } }
+    var unsearchedCount: Int { unreadRows.count }
 
     func search(for row: CurrentValue.Row, planned: LoginShape?) throws -> Search {
         var search = Search()
@@ -119,7 +136,7 @@ struct AccountValues: Sendable {
         search.use.hasPassedCheck = logins.hasPassedCheck
         search.use.ending = rotating.hasPendingPassword ? nil : rotating.keepsCurrentLogin ? .previous : .current
         for (candidate, entry) in entries where entry.filter?.mayContain(anyOf: search.query) == true {
-            guard let value = try? store.exposure.currentValue(at: candidate) else { continue }
+            guard let value = try store.exposure.currentValue(at: candidate) else { continue }
             let fields = value.fields
             let copies = logins.searches.flatMap {
                 $0.copies(in: value, fields: fields) {

@@ -49,8 +49,10 @@ extension LoginUseIndex {
             guard !copies.isEmpty else { continue }
             let dependants = Set(search.isEnabled ? search.use.dependants : [])
             byCopy += copies.map { Self.finding(for: $0, of: owner, blocks: dependants.contains($0)) }
-            guard search.use.hasPassedCheck else { continue }
-            byRotation[owner.account, default: []].append(Self.finding(for: owner, copies, blocking: dependants.count))
+            let counted = copies.filter { !$0.isGuessable }
+            guard search.use.hasPassedCheck, !counted.isEmpty else { continue }
+            byRotation[owner.account, default: []].append(
+                Self.finding(for: owner, counted, blocking: counted.count(where: dependants.contains)))
         }
         return (Array(byRotation.values) + [byCopy]).flatMap { findings in
             let rest = findings.dropFirst(scope.listedMax)

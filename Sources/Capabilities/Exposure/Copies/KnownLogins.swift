@@ -12,14 +12,20 @@ struct KnownLogins {
     private(set) var searches: [PasswordCopies] = []
     private(set) var hasPassedCheck = false
 
-    /// Has no searches if the value is no login, or is not the bound one: no rotation changes that.
+    /// While the current value is not the bound login, the last version with that login stands for it. Otherwise a
+    /// pasted value would let a waiting rotation begin, and its retry would end the copies after the rollback.
     init(of record: SecretRecord, _ rotating: RotatingLogin, shape: LoginShape, isPlanned: Bool, in store: StateStore)
         throws
     {
         let whole = try store.environment.read { txn in try ValueHistory(record, in: store, txn) }
-        guard let current = whole.versions.first(where: \.isCurrent), let value = current.value,
-            let login = try? shape.read(value), let password = login.password?.trimmed, password.count > 0,
-            isPlanned || rotating.binding.map({ login.isAs($0.user) && login.isAt($0.server) }) != false
+        let binding = isPlanned ? nil : rotating.binding
+        func ownLogin(in version: ValueHistory.Version) -> DatabaseLogin? {
+            guard let login = version.value.flatMap({ try? shape.read($0) }) else { return nil }
+            return binding.map { login.isAs($0.user) && login.isAt($0.server) } == false ? nil : login
+        }
+        let earlier = binding == nil ? [] : whole.versions.filter { !$0.isPending }
+        guard let current = (earlier + whole.versions.filter(\.isCurrent)).last(where: { ownLogin(in: $0) != nil }),
+            let login = ownLogin(in: current), let password = login.password?.trimmed, password.count > 0
         else { return }
         func add(_ password: SecretBytes, _ age: PasswordCopy.Age) {
             guard searches.count < LoginUse.passwordCountMax, password.count > 0,
@@ -31,7 +37,7 @@ struct KnownLogins {
         guard let passedAt = rotating.passedAt else { return }
         // A version that was written after the last working login may be a guess.
         let own = Self.versions(
-            of: login, shape, among: whole.versions.filter { $0.isCurrent || $0.createdAt <= passedAt })
+            of: login, shape, among: whole.versions.filter { $0.id == current.id || $0.createdAt <= passedAt })
         let checked = own.last { $0.version.createdAt <= passedAt && (!$0.version.isPending || $0.version.isCurrent) }
         hasPassedCheck = checked?.password.hasSameBytes(as: password) == true
         if rotating.keepsCurrentLogin {

@@ -8,6 +8,8 @@ internal import ValueScanning
 struct PasswordCopies {
     /// A password of this length is in another value by design. A shorter one may be a word such as `postgres`.
     static let longByteCountMin = 12
+    /// See ``PasswordCopy/isGuessable``.
+    private static let unguessableByteCountMin = 20
 
     /// What stands beside the password.
     private struct Evidence {
@@ -47,6 +49,7 @@ struct PasswordCopies {
             guard let evidence else { return nil }
             var copy = PasswordCopy(name: value.name, arn: value.arn, member: member, age: age)
             copy.isCertain = isCertain(evidence, in: value)
+            copy.isGuessable = password.count < Self.unguessableByteCountMin
             copy.canFollow =
                 copy.isCertain && evidence.isURL && evidence.namesUser && member == nil && value.record != nil
                 && value.name.folder == owner.folder

@@ -1,6 +1,7 @@
 internal import API
 package import JSON
 internal import LMDB
+internal import Policies
 internal import RotationClient
 internal import Secrets
 internal import State
@@ -39,11 +40,15 @@ enum DescribeRotation: SecretOperation {
                     try RotationStatus(of: record, hasDetails: true, gate: gate, at: call.now, in: $0)
                 }
             }
+            // Whoever may rotate the secret can tell anyway whether its schedule waits.
+            let mayRotate = try call.services.authorizer.check(call.resource, call).isAllowed(
+                Action("secretsmanager:\(RotateSecret.name)"))
             return try call.readOffloaded(as: .query) { [now = call.now] store in
                 var status = try RotationStatus(of: record, hasDetails: true, gate: gate, at: now, in: store)
                 let isLogin = try store.rotations.rotatingLogin(of: record).shape != nil
                 let use = isLogin ? try loginUses.use(of: record.key, planned: nil) : LoginUse()
-                status.copyCount = use.hasPassedCheck ? use.dependantsOfManualRotation.count : 0
+                status.copyCount =
+                    use.hasPassedCheck ? use.dependantsOfManualRotation.count { mayRotate || !$0.isGuessable } : 0
                 return status
             }
         }

@@ -32,6 +32,8 @@ package struct PasswordCopy: Hashable, Sendable, CustomStringConvertible {
     package var follows = false
     /// Whether it is another secret with a rotation of its own.
     package var rotates = false
+    /// Whether the password is so short that somebody could store guesses of it, and learn from a count which is right.
+    package var isGuessable = false
     package var obstacle: Obstacle?
 
     package init(name: String, arn: String, member: String?, age: Age) {

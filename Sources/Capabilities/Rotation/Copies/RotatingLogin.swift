@@ -7,6 +7,8 @@ package import State
 package struct RotatingLogin: Sendable {
     /// Nil unless a built-in function rotates an application's login in this region, or did until it was turned off.
     package var shape: LoginShape?
+    /// Whether ``shape`` is nil only because the KMS key of the function's variables is unusable.
+    package var isShapeUnknown = false
     package var binding: BoundLogin?
     /// Whether a rotation leaves the current login working, and ends the previous one.
     package var keepsCurrentLogin = false
@@ -36,7 +38,9 @@ extension RotationQueries {
             login.keepsCurrentLogin = kind == .addsLogin
             return try self.function(of: source, in: txn)
         }
-        if let function { login.shape = try function.loginShape(in: store) ?? LoginShape(form: .json) }
+        guard let function else { return login }
+        login.isShapeUnknown = try function.variables(in: store) == nil
+        if !login.isShapeUnknown { login.shape = try function.loginShape(in: store) ?? LoginShape(form: .json) }
         return login
     }
 

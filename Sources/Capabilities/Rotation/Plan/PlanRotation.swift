@@ -110,11 +110,9 @@ enum PlanRotation: Operation {
             hasRunner: !runners.sightings.isEmpty || !runners.isComplete, secrets: secrets)
         let plan = try await planner.plan()
         if input.isForced, plan.status == .unchanged, plan.copies.count + plan.unreadableCopyCount > 0 {
-            let detail =
-                "forcedToEnd="
-                + plan.copySearch.use.dependantsOfManualRotation.prefix(CopySearchResult.listedCountMax).map(
-                    \.description
-                ).joined(separator: ",")
+            // The caller may be able to read the record, so it says no more than the plan.
+            let others = plan.unreadableCopyCount > 0 ? ["\(plan.unreadableCopyCount) unreadable"] : []
+            let detail = "forcedToEnd=" + (plan.copies + others).joined(separator: ",")
             try await call.eventLoop.submit { call.state.audit?.add { $0.add(.detail, detail) } }.get()
         }
         return plan

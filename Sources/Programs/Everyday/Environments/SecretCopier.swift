@@ -5,6 +5,7 @@ internal import Crypto
 internal import HTTPClient
 internal import Import
 internal import JSON
+internal import RotationClient
 internal import SecretReader
 
 /// Copies one secret at a time, with a constant number of calls for each.
@@ -338,16 +339,19 @@ struct SecretCopier {
         if !job.source.json.list("Tags").isEmpty, target?.metadata.json.list("Tags").isEmpty != false {
             plan.skipped.append("its tags")
         }
-        if job.source.isRotationEnabled, try await !isCopyNoticed(of: job.source) {
+        if job.source.isRotationEnabled, try await !isCopyNoticed(job, value) {
             plan.skipped.append("its rotation, so the copy will become outdated")
         }
         return plan
     }
 
-    /// Whether the source's rotation finds the copy, and waits instead of ending its login.
-    private func isCopyNoticed(of source: SecretMetadata) async throws -> Bool {
-        guard protections.route == .oneIdentity else { return false }
-        return try await importer.describe(source.arn).json.map(SecretMetadata.init)?.hasOwnedLogin == true
+    /// Whether the source's rotation finds the copy, and waits instead of ending its login. A password without its user
+    /// and server may not count as a copy.
+    private func isCopyNoticed(_ job: Job, _ value: FetchedSecretValue) async throws -> Bool {
+        guard protections.route == .oneIdentity, from.reference.member == nil, job.targetMember == nil,
+            SecretDocument(value: value) != nil || ConnectionString.matches(value.bytes)
+        else { return false }
+        return try await importer.describe(job.source.arn).json.map(SecretMetadata.init)?.hasOwnedLogin == true
     }
 
     /// Adds to the first written entry what the copy has got and what it lacks.

@@ -48,10 +48,10 @@ function productionNotice(changes) {
   return names.length > 0 && notice("warn", names.length > 1 ? "Values leave production." : "A value leaves production.", h("p", readers));
 }
 
-/** The cluster guards a login that it owns, and its copies. Of any other rotation it can only warn. */
+/** The cluster guards a login that it owns. It may not recognize a copy that has only the password. */
 function warnings(change) {
   const sources = [...change.edits.keys()].map((key) => originOf(change, key)?.secret).filter(Boolean);
-  const rotating = sources.find(hasOpaqueRotation);
+  const rotating = sources.find((source) => source.RotationEnabled);
   return [
     hasOpaqueRotation(change.secret) && "This secret rotates. Saving changes no password in its database.",
     rotating && `${rotating.Name} rotates, and this copy will not follow it.`,
