@@ -41,7 +41,7 @@ struct ItemGateTests {
         #expect(
             found.map { URL(filePath: $0).lastPathComponent }.sorted() == [
                 "AuditClient.swift", "AuditRequests.swift", "ListSecretAccess+Folder.swift", "LoginChecks.swift",
-                "PatternCheck.swift", "SecretNameScanner.swift",
+                "OwnedLogin.swift", "PatternCheck.swift", "SecretNameScanner.swift",
             ])
     }
 }

@@ -78,7 +78,7 @@ extension LoginShape {
     /// Returns the value as a URL if it names the user and the database of `login`, with whatever password.
     package func followerURL(_ value: SecretBytes, of login: DatabaseLogin) -> DatabaseURL? {
         guard let url = try? DatabaseURL(value), url.parts.password != nil, login.user.map(url.parts.namesUser) == true,
-            isSameDatabase(url.parts, as: login)
+            url.parts.engine.flatMap({ login.engine?.speaksLike($0) }) == true, isSameDatabase(url.parts, as: login)
         else { return nil }
         // Only a pooler removes a suffix. At the login's own address, such a name is another user's.
         let isOfPair = [login.user, login.user.map(DatabaseLogin.otherUser)].contains(url.parts.user)

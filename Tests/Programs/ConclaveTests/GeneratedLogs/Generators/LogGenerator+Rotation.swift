@@ -49,14 +49,31 @@ extension LogGenerator {
         now = now.adding(days: -2)
         try propose(90, .reschedule)
         now = now.adding(days: 2)
-        try propose(80, .checkLoginIfDue)
-        try runSteps(of: secret)
         if chance(40) {
             try submit(.deleteSecret(secret, .afterWindow(days: 7)))
             try propose(90, .restoreSecret)
         }
         try propose(50, .cancel)
         try propose(70, .abandon)
+        if chance(60) { try generateSharedLogin() }
+    }
+
+    /// Only a built-in function of a shared login gets daily checks.
+    private func generateSharedLogin() throws {
+        let secret = try newOrExistingSecret()
+        let key = FunctionKey(account: account, name: uniqueName())
+        let stored = storedFunction(key, code: nil, handler: "conclave.valkey")
+        try proposer(of: FunctionCommand.self)(100, .putFunction(name: key.name, expectedRevision: nil, stored))
+        let function = functionARN(key.name, in: store.scope.region)
+        try submit(.rotation(secret, .rotate(function: function, nil, .later(copy: nil))))
+        try submit(.rotation(secret, .checkLoginIfDue))
+        try runSteps(of: secret)
+        guard let server = LoginServer("cache:6379") else { return }
+        let login = BoundLogin(
+            engine: .valkey, server: server, user: commonName(), tls: maybe(.verify), administrator: nil)
+        try submit(.rotation(secret, .test(function: function, copy: newVersion(of: secret), login: login)))
+        try runSteps(of: secret)
+        try submit(.rotation(secret, .bindLogin(login, function: function)))
     }
 
     func codeID() -> CodeID { CodeID(deadline: now.adding(days: 1), nonce: random.next(), partCount: 1) }
@@ -65,11 +82,11 @@ extension LogGenerator {
         "arn:aws:lambda:\(region):\(account):function:\(name)"
     }
 
-    func storedFunction(_ key: FunctionKey, code: CodeID?) -> StoredFunction {
+    func storedFunction(_ key: FunctionKey, code: CodeID?, handler: String? = nil) -> StoredFunction {
         var function = LambdaFunction(FunctionARN(key, in: store.scope))
         function.revision = VersionID(uniqueName())
         function.code = code
-        function.content.handler = pick(["conclave.generated", "conclave.valkey", "own.handler"])
+        function.content.handler = handler ?? pick(["conclave.generated", "conclave.valkey", "own.handler"])
         return function.stored
     }
 
