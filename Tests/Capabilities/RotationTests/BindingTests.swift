@@ -64,10 +64,12 @@ struct BindingTests {
         try rotation().allowedLogin(in: try #require(try report().invocation?.key))
     }
 
-    private func answer(_ report: StepReport?) throws {
+    /// - Parameter meanwhile: Is applied while the runner has the invocation.
+    private func answer(_ report: StepReport?, meanwhile: RotationCommand? = nil) throws {
         let key = try #require(try self.report().invocation?.key)
         let claim = InvocationClaim(nonce: 7, receiptID: "", runnerName: "r")
         try fixture.apply(.function(.claimInvocation(key, claim, until: fixture.now.adding(days: 9))))
+        if let meanwhile { try apply(meanwhile) }
         let result = InvocationResult(isError: report?.failedStage != nil, text: "", report: report)
         try fixture.apply(.function(.completeInvocation(key, nonce: 7, secret: nil, result)))
     }
@@ -143,6 +145,13 @@ struct BindingTests {
         try answer(used(ann))
         try apply(.bindLogin(ann, function: Self.function))
         #expect(try advice().isEmpty && rotation().run != nil)
+    }
+
+    @Test func `a step that has the former binding is repeated, and does not fail the rotation`() throws {
+        try apply(.bindLogin(app, function: Self.function))
+        try apply(.rotate(function: Self.function, nil, .now(token: VersionID("run"))))
+        try answer(otherUser, meanwhile: .bindLogin(ann, function: Self.function))
+        #expect(try rotation().run?.failureCount == 0 && advice().isEmpty && allowedLogin() == ann)
     }
 
     @Test func `no other command changes the binding`() throws {

@@ -69,8 +69,12 @@ extension Transition {
         var settings = rotation.settings ?? RotationSettings(function: function, isEnabled: false)
         // A dormant rotation names its former primary's function until RotateSecret or an operator resumes it.
         if rotation.dormancy == nil { settings.function = function }
-        // An earlier version may hold the former login, so no finding may advise a rollback to it.
-        if settings.boundLogin != nil, settings.boundLogin != login { rotation.login?.versionBeforeWrite = nil }
+        if settings.boundLogin != nil, settings.boundLogin != login {
+            // An earlier version may hold the former login, so no finding may advise a rollback to it.
+            rotation.login?.versionBeforeWrite = nil
+            // A runner may have the former binding, so its result is dropped, and the step is repeated.
+            if rotation.run?.isTest == false, rotation.run?.phase == .invoked { rotation.run?.phase = .ready }
+        }
         settings.boundLogin = login
         if settings != rotation.settings {
             rotation.login?.requestCheck()
