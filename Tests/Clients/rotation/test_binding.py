@@ -13,7 +13,7 @@ import pytest
 from support.audit import AUDITED, wait_for_records
 from support.databases import Database, PostgreSQL, running_database
 from support.findings import findings_with_code
-from support.functions import STEPS, call, command, policy, raw_call, register, rotation, wait_for_event
+from support.functions import STEPS, call, command, policy, raw_call, register, rotation, wait_for_event, zip_archive
 from support.marks import LONG
 from support.node import Node, new_name, new_token, with_options
 from support.runner import running_runner
@@ -255,11 +255,12 @@ def test_a_raw_rotation_binds_its_first_working_login_and_keeps_it(conclave, dat
     assert rotation(conclave, login.name)["BoundLogin"] == expected
     assert login.first["username"] not in json.dumps(wait_for_records(conclave, "RotationLoginBound"))
 
+    own_function = register(conclave, "own.handler", code=zip_archive({"bootstrap": "#!/bin/sh\nexit 1\n"}))
     secret, later = {"SecretId": login.name}, {"RotateImmediately": False}
     for change in (
         lambda: login.client.cancel_rotate_secret(**secret),
         lambda: login.client.rotate_secret(**secret, **later, RotationRules={"AutomaticallyAfterDays": 9}),
-        lambda: login.client.rotate_secret(**secret, **later, RotationLambdaARN=register(conclave, "own.handler")),
+        lambda: login.client.rotate_secret(**secret, **later, RotationLambdaARN=own_function),
         lambda: login.client.rotate_secret(**secret, **later, RotationLambdaARN=login.function),
         lambda: login.client.delete_secret(**secret),
         lambda: login.client.restore_secret(**secret),
