@@ -109,7 +109,8 @@ struct BindingTests {
         for version in ["pasted", "edited"] {
             _ = try fixture.put("s", version)
             try answer(otherUser)
-            #expect(try advice().map { $0.hasSuffix("--to=first") } == [true])
+            let finding = try #require(try BindingFindings(store: fixture.store).findings(in: .summary).first)
+            #expect(finding.text.contains("--to=first") && finding.advice.hasPrefix("conclave secret rotate "))
         }
         let stored = try rotation()
         #expect(try SecretRotation(decoding: stored.encoded.span.bytes) == stored)

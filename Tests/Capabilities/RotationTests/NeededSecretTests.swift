@@ -1,6 +1,8 @@
 import RotationClient
 import Testing
 
+@testable import Crypto
+@testable import Keyring
 @testable import Operator
 @testable import Rotation
 @testable import Secrets
@@ -33,7 +35,7 @@ struct NeededSecretTests: LoginScenario {
             try register("f", handler: alternating, variables: ["LOGIN_SHAPE": "url", "ADMIN_SECRET": arn])
         case .masterARN:
             try register("f", handler: alternating)
-            _ = try fixture.put("s", "second", value: #"{"masterarn": "needed"}"#)
+            try writeMasterARN()
         case .valkeyAdministrator: try register("f", handler: "conclave.valkey", variables: url)
         case .sibling:
             let variables = ["LOGIN_SHAPE": "password", "LOGIN_SOURCES": "host=needed"]
@@ -42,6 +44,14 @@ struct NeededSecretTests: LoginScenario {
             try register("f", handler: "conclave.mysql-personal-user", variables: ["ADMIN_SECRET": "needed"])
         case .signingKey: try register("f", handler: "conclave.url", variables: ["SIGNING_SECRET": "needed"])
         }
+    }
+
+    /// Unlike the fixture's other values, this one can be decrypted.
+    private func writeMasterARN() throws {
+        let version = fixture.store.secrets.valueCipher.newVersion(
+            VersionID("second"), (.string, SecretBytes(utf8: #"{"masterarn": "needed"}"#)),
+            of: SecretReference.of("s").arn, at: fixture.now)
+        try fixture.apply(.putSecretValue(PutSecretValue(secret: .of("s"), version: version, stages: nil)))
     }
 
     private func refusal(toDelete name: String = "needed") throws -> DeletionRefusal? {
@@ -77,7 +87,7 @@ struct NeededSecretTests: LoginScenario {
     }
 
     @Test func `one user ignores masterarn, and no secret needs itself`() throws {
-        _ = try fixture.put("s", "second", value: #"{"masterarn": "needed"}"#)
+        try writeMasterARN()
         #expect(try refusal() == nil)
         try register("f", handler: "conclave.valkey", variables: ["LOGIN_SHAPE": "url", "ADMIN_SECRET": "s"])
         #expect(try refusal(toDelete: "s") == nil)

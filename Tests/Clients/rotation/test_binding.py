@@ -69,6 +69,12 @@ def follow(node: Node, finding: dict) -> None:
     run(node, *shlex.split(finding["advice"])[1:])
 
 
+def undo_write(node: Node, finding: dict) -> None:
+    """Runs the rollback that a difference names. It is not the advice, since the write may be a real move."""
+    assert "rollback" not in finding["advice"]
+    run(node, *shlex.split(finding["text"].split("'")[1])[1:])
+
+
 def store(node: Node, value: str) -> str:
     return node.client().create_secret(Name=new_name("app") + "/DATABASE_URL", SecretString=value)["ARN"]
 
@@ -123,7 +129,7 @@ def test_a_writer_cannot_have_the_administrator_clone_her_own_login(conclave, da
     finding = difference(conclave, secret)
     assert not has_user(database, own["username"] + "_clone") and own["username"] not in json.dumps(finding)
 
-    follow(conclave, finding)
+    undo_write(conclave, finding)
     assert value_of(conclave, secret) == working
     wait_for_no_difference(conclave, secret)
 
@@ -143,7 +149,7 @@ def test_a_pasted_url_leaves_the_other_application_its_password(conclave, databa
     assert "another user" in run(conclave, "rotation", "show", development)
     run(conclave, "rotation", "check", production)
 
-    follow(conclave, finding)
+    undo_write(conclave, finding)
     run(conclave, "secret", "rotate", development)
     assert value_of(conclave, production) == pasted
     for secret in (production, development):
@@ -192,7 +198,7 @@ def test_no_step_uses_a_current_value_with_another_login(idle, database, step, p
             assert failures[0]["Step"] == step and versions(idle, login.name) == before
             assert part != "user" or database.accepts(foreign)
 
-            follow(idle, difference(idle, login.arn))
+            undo_write(idle, difference(idle, login.arn))
             login.cli("rotate", login.name)
             wait_for(lambda: not login.findings(), 40, "the findings to end")
     current = login.read()

@@ -91,8 +91,11 @@ struct FunctionRole {
     /// Returns a copy of the call with the function's role as its principal.
     private func impersonating(_ call: Call) throws(APIError) -> Call {
         var functionCall = call
-        functionCall.principal = try session(for: nil, until: call.now, rotating: nil, call).principal
         functionCall.state = call.services.state.account(function.account, at: call.now, on: call.eventLoop)
+        // Nobody receives this session, so it must not appear in the call's audit record.
+        var unaudited = call
+        unaudited.state.audit = nil
+        functionCall.principal = try session(for: nil, until: call.now, rotating: nil, unaudited).principal
         return functionCall
     }
 
