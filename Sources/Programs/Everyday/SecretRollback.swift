@@ -77,7 +77,8 @@ struct SecretRollback: AsyncParsableCommand, VersionSelectingCommand {
         func failure(_ refusal: LoginRefused) -> CommandFailure {
             CommandFailure(
                 "nothing was rolled back, since a rollback changes no password in a database. \(refusal.cause)\n"
-                    + "'conclave secret history' lists the other versions. If \(NewLoginOption.advice).")
+                    + "'conclave secret history' lists the other versions, for --to VERSION. If \(NewLoginOption.advice)."
+            )
         }
         let earlier = try await secret.send("GetSecretValue") { $0.member("VersionId", version) }
         guard let value = earlier.value else { throw failure(refusal) }

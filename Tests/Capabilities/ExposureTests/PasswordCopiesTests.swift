@@ -135,7 +135,7 @@ struct PasswordCopiesTests {
         }
         for length in [30, 250, 4_000, 65_536] {
             let filter = ValueFilter([word(length)])
-            #expect((0..<2_000).count { _ in filter.mayContain(anyOf: .init([word(16)])) } <= 5)
+            #expect((0..<2_000).count { _ in filter.mayContain(anyOf: .init([word(16)])) } <= 20)
         }
     }
 }

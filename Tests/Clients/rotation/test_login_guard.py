@@ -189,10 +189,10 @@ def test_write_that_has_not_passed_its_check_can_be_undone(node, sm):
     ("shape", "member", "is_found"),
     [("url", "", True), ("members", "", True), ("password", "", False), ("members", "#PGPASSWORD", False)],
 )
-def test_copy_says_that_it_becomes_outdated_unless_the_rotation_finds_it(node, shape, member, is_found):
+def test_copy_says_whether_it_becomes_outdated_or_holds_the_rotation(node, shape, member, is_found):
     owned = OwnedLogin(node, shape)
     status, output = run(node.client_environment(), "secret", "copy", owned.name + member, new_name() + "/COPY")
-    assert status == 0 and ("outdated" in output) != is_found, output
+    assert status == 0 and ("will wait" if is_found else "outdated") in output, output
     assert call(node, "DescribeRotation", SecretId=owned.name, CountCopies=True)["CopyCount"] == is_found
 
 

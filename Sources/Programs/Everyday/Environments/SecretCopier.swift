@@ -339,8 +339,12 @@ struct SecretCopier {
         if !job.source.json.list("Tags").isEmpty, target?.metadata.json.list("Tags").isEmpty != false {
             plan.skipped.append("its tags")
         }
-        if job.source.isRotationEnabled, try await !isCopyNoticed(job, value) {
-            plan.skipped.append("its rotation, so the copy will become outdated")
+        if job.source.isRotationEnabled {
+            let isNoticed = try await isCopyNoticed(job, value)
+            plan.skipped.append(
+                isNoticed
+                    ? "its rotation, which will wait until the copy has its own database user or is deleted"
+                    : "its rotation, so the copy will become outdated")
         }
         return plan
     }
