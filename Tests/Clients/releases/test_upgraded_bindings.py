@@ -73,12 +73,15 @@ def test_rotations_bind_after_the_upgrade_and_the_binding_reaches_standby_and_ba
 
         admin_output(home, "cluster", "upgrade", "--hold")
         upgrade(regions, home)
+        wait_for(
+            lambda: "AwaitedStandby" not in rotation(home, "old/DATABASE_URL"), 90, "the standby's answer", every=0.3
+        )
         with runner(new, "second"):
             set_up(new, "held/DATABASE_URL")
             login = {"Engine": "postgres", "Server": "127.0.0.1:1", "User": "other"}
             assert call(home, "BindLogin", SecretId="held/DATABASE_URL", Login=login)["Bound"] is False
             assert not any("Bound" in rotation(home, name) for name in users)
-            admin_output(home, "cluster", "upgrade")
+            admin_output(home, "cluster", "upgrade", "--activate")
             wait_for(lambda: read_status(home.data)["level"] == LEVEL, 60, "the new level", every=0.3)
             wait_for_bindings(home)
 
