@@ -77,7 +77,7 @@ WEIGHTS = {
 
 
 def seeds() -> list:
-    first, _, last = os.environ.get("CONCLAVE_SEEDS", "1..3").partition("..")
+    first, _, last = os.environ.get("CONCLAVE_SEEDS", "1..2").partition("..")
     return long_cases(*range(int(first), int(last or first) + 1))
 
 

@@ -12,6 +12,7 @@ import { callerName } from "../ui/callers.js";
  * @property {number} LastChangedDate
  * @property {number} [ValueCreatedDate]
  * @property {number} [DeletedDate]
+ * @property {boolean} [HasOwnedLogin]
  * @property {string} [RotationLambdaARN]
  * @property {string} [PrimaryRegion]
  * @property {Record<string, string[]>} [SecretVersionsToStages]

@@ -66,10 +66,14 @@ export async function rotateAsPlanned(secret, members, isForced) {
   const fn = members.RotationLambdaARN ?? secret.RotationLambdaARN;
   const plan = members.RotateImmediately === false ? undefined : await planWith(secret, fn, isForced);
   if (plan?.Login && plan.Status !== "unchanged") {
-    throw new Error(`Nothing was rotated. ${plan.Refusal?.Message ?? "The login has changed."} Open the set-up to see the plan.`);
+    throw new Error(
+      `Nothing was rotated. ${plan.Refusal?.Message ?? "The login has changed."} Open the set-up to see the plan.`,
+    );
   }
   if (endsCopies(plan) && !isForced) {
-    throw new Error("Nothing was rotated, since copies of the login would stop working. Save without rotating; Rotate now then names them.");
+    throw new Error(
+      "Nothing was rotated, since copies of the login would stop working. Save without rotating; Rotate now then names them.",
+    );
   }
   await rotate(secret.ARN, members);
 }

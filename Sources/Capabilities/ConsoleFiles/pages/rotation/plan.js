@@ -51,7 +51,16 @@ const MAPPING_ADVICE =
 
 /** @param {Plan} plan */
 function essence({ Status, Login, Binding, FormerLogin, Copies, UnreadableCopies, Function: fn }) {
-  return JSON.stringify([Status, Login, Binding, FormerLogin, Copies, UnreadableCopies, fn?.Kind, Object.entries(fn?.Variables ?? {}).sort()]);
+  return JSON.stringify([
+    Status,
+    Login,
+    Binding,
+    FormerLogin,
+    Copies,
+    UnreadableCopies,
+    fn?.Kind,
+    Object.entries(fn?.Variables ?? {}).sort(),
+  ]);
 }
 
 /**
@@ -65,7 +74,11 @@ export const endsCopies = (plan) => Boolean(plan?.Copies?.length || plan?.Unread
 
 /** @param {Login} login */
 function formerLoginNotice({ User, Server, Tls, Administrator }) {
-  const parts = [`${User} at ${Server}`, Tls === "off" && "without TLS", Administrator && `managed by ${Administrator}`];
+  const parts = [
+    `${User} at ${Server}`,
+    Tls === "off" && "without TLS",
+    Administrator && `managed by ${Administrator}`,
+  ];
   const text = `Until now: ${parts.filter(Boolean).join(", ")}. Any writer of the secret can have changed that.`;
   return notice("warn", "This is another login than the one that was confirmed.", h("p", text));
 }
@@ -112,7 +125,8 @@ export function planView(plan) {
     Login && [loginFacts(Login), !Refusal && outageNotice(Login)],
     Status === "unchanged" && !Login && h("p", "The secret gets its new values in the same way as before."),
     Status === "noLogin" && h("p", "The value is not an application's database login. Choose how it gets new values."),
-    PossibleCopies.length > 0 && h("small", `These have the same password, and stay as they are: ${PossibleCopies.join(", ")}.`),
+    PossibleCopies.length > 0 &&
+      h("small", `These have the same password, and stay as they are: ${PossibleCopies.join(", ")}.`),
     Notes.map((note) => h("small", note)),
   ];
 }
@@ -138,7 +152,11 @@ export function planQuestions() {
     address: h(".stack"),
     user: field("User", user, undefined),
     tls: field("TLS", tls, "For the rotation's own connection. Without TLS, the network can read the passwords."),
-    copies: field("Not a copy", notCopies, "Names that have the same password, but are other logins. Separate them with commas."),
+    copies: field(
+      "Not a copy",
+      notCopies,
+      "Names that have the same password, but are other logins. Separate them with commas.",
+    ),
     administrator: administrator.element,
   };
   for (const each of Object.values(fields)) each.hidden = true;

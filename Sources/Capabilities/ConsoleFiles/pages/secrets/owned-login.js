@@ -10,18 +10,24 @@ export const NEW_LOGIN = { Login: undefined };
 export const KEEP_LOGIN = { Login: "keep" };
 export const KEPT_LOGIN_TEXT = "Its database login stays as it is now, since earlier passwords no longer work.";
 
+/** @param {any} error */
 export const isLoginRefusal = (error) => error?.code === "LoginChange";
 
-/** Whether a function rotates the secret, and the cluster cannot tell what it changes. */
-export const hasOpaqueRotation = (secret) => Boolean(secret?.RotationEnabled && !secret.HasOwnedLogin && !secret.RotationSharedLogin);
+/**
+ * Whether a function rotates the secret, and the cluster cannot tell what it changes.
+ * @param {{ RotationEnabled?: boolean, HasOwnedLogin?: boolean, RotationSharedLogin?: boolean } | undefined} secret
+ */
+export const hasOpaqueRotation = (secret) =>
+  Boolean(secret?.RotationEnabled && !secret.HasOwnedLogin && !secret.RotationSharedLogin);
 
 /**
  * Creates a checkbox for a dialog, which appears once the node has refused a login. `write` runs a change, and passes it
  * the members that the person has chosen.
  */
 export function newLoginChoice() {
-  const [box, element] = [checkbox({}), h("div", { hidden: true })];
+  const [box, element] = [/** @type {HTMLInputElement} */ (checkbox({})), h("div", { hidden: true })];
   element.append(checkField("The database has this login already. Replace the current one.", box));
+  /** @param {(members: object) => Promise<unknown>} change */
   async function write(change) {
     try {
       return await change(box.checked ? NEW_LOGIN : {});
@@ -36,14 +42,29 @@ export function newLoginChoice() {
 /**
  * Moves AWSCURRENT from one version to another. If that would replace the login, it stores the rest of that version's
  * value as a new version, as `conclave secret rollback` does.
+ * @param {string} SecretId
+ * @param {string | undefined} from
+ * @param {string | undefined} to
  */
 export async function rollBack(SecretId, from, to, members = {}) {
   try {
-    await secrets("UpdateSecretVersionStage", { SecretId, VersionStage: "AWSCURRENT", MoveToVersionId: to, RemoveFromVersionId: from, ...members });
+    await secrets("UpdateSecretVersionStage", {
+      SecretId,
+      VersionStage: "AWSCURRENT",
+      MoveToVersionId: to,
+      RemoveFromVersionId: from,
+      ...members,
+    });
   } catch (error) {
     const earlier = isLoginRefusal(error) && (await ifAllowed(secrets("GetSecretValue", { SecretId, VersionId: to })));
     if (!earlier) throw error;
     const { SecretString, SecretBinary } = earlier;
-    await secrets("PutSecretValue", { SecretId, SecretString, SecretBinary, ClientRequestToken: crypto.randomUUID(), ...KEEP_LOGIN });
+    await secrets("PutSecretValue", {
+      SecretId,
+      SecretString,
+      SecretBinary,
+      ClientRequestToken: crypto.randomUUID(),
+      ...KEEP_LOGIN,
+    });
   }
 }

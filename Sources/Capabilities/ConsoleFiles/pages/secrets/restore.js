@@ -4,7 +4,10 @@ import { missingRight } from "../api/rights.js";
 import { conclave, secrets } from "../api/services.js";
 import { KEEP_LOGIN } from "./owned-login.js";
 
-/** Also gives a follower the login that its owner's rotations have set while it was deleted. */
+/**
+ * Also gives a follower the login that its owner's rotations have set while it was deleted.
+ * @param {string} SecretId
+ */
 export async function restoreSecret(SecretId) {
   await secrets("RestoreSecret", { SecretId });
   if (await missingRight(["conclave:DescribeRotation", SecretId])) return;
@@ -12,8 +15,15 @@ export async function restoreSecret(SecretId) {
   if (!OwnerIsNewer) return;
   try {
     const { SecretString, SecretBinary } = await secrets("GetSecretValue", { SecretId });
-    await secrets("PutSecretValue", { SecretId, SecretString, SecretBinary, ClientRequestToken: crypto.randomUUID(), ...KEEP_LOGIN });
+    await secrets("PutSecretValue", {
+      SecretId,
+      SecretString,
+      SecretBinary,
+      ClientRequestToken: crypto.randomUUID(),
+      ...KEEP_LOGIN,
+    });
   } catch (error) {
-    throw new Error(`The secret is restored, but may have an outdated login. Rotate ${Owner} to update it. ${error.message}`);
+    const { message } = /** @type {Error} */ (error);
+    throw new Error(`The secret is restored, but may have an outdated login. Rotate ${Owner} to update it. ${message}`);
   }
 }
