@@ -131,8 +131,10 @@ struct SecretRestore: AsyncParsableCommand {
         await Self.catchUpWithOwner(outcome, &secret)
         let rotation = answer["RotationResumed"] == nil ? "" : " Its rotation is as before the deletion."
         // RestoreSecret gives the same response for a secret that was not deleted.
-        try CommandReport(outcome, text: "\(outcome.name) is available, and not scheduled for deletion.\(rotation)\n")
-            .print(as: options.format)
+        try CommandReport(
+            outcome, text: "\(outcome.name) is available, and not scheduled for deletion.\(rotation)\n",
+            warnings: answer["RotationRefusal"]?.text.map { ["its rotation stays off. \($0.asOneLine)"] } ?? []
+        ).print(as: options.format)
     }
 
     /// Gives a follower the login that its owner's rotations have set while it was deleted.

@@ -80,15 +80,18 @@ struct SecretEdit: AsyncParsableCommand {
         async throws -> String?
     {
         var secret = secret
-        do { return try await secret.replace(base, with: value) } catch let refusal as LoginRefused {
+        var version: String
+        do { version = try await secret.replace(base, with: value) } catch let refusal as LoginRefused {
             await secret.client.close()
             let question = "Not stored. \(refusal.cause)\nYour text is kept. Edit it again?"
             if try ask(question, default: true, orThrow: refusal) { return nil }
             let consent = "Does the database have this login already? If not, your text is discarded."
             guard try ask(consent, default: false, orThrow: refusal) else { throw refusal }
             secret.client.loginRule = nil
-            return try await secret.replace(base, with: value)
+            version = try await secret.replace(base, with: value)
         }
+        await secret.warnOfFollowers(of: base.name, arn: base.arn)
+        return version
     }
 
     /// - Parameter newVersion: Nil if nothing was changed.

@@ -64,6 +64,7 @@ struct SecretRollback: AsyncParsableCommand, VersionSelectingCommand {
             }
         } else {
             _ = try await secret.checkResponse(move)
+            await secret.warnOfFollowers(of: outcome.name, arn: outcome.arn)
         }
         try CommandReport(outcome, text: text).print(as: options.format)
     }

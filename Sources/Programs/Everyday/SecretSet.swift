@@ -111,6 +111,7 @@ struct SecretSet: AsyncParsableCommand {
         guard outcome.changed != false else {
             return try CommandReport(outcome, text: "\(subject) is unchanged.\n").print(as: options.format)
         }
+        if outcome.created != true { await client.warnOfFollowers(of: outcome.name, arn: outcome.arn) }
         let verb = outcome.created == true ? "Created" : outcome.added == true ? "Added" : "Updated"
         let form = binary || bytes.isUTF8 ? "" : " as binary"
         try CommandReport(outcome, text: "\(verb) \(subject)\(form), version \(outcome.versionId ?? "").\n")

@@ -14,6 +14,8 @@ struct SingleSecretClient {
     /// The secret's name or ARN.
     var id: String
     var client: APIClient
+    /// Whether the cluster has stored a value without comparing its login.
+    private(set) var hasWrittenDuringLockout = false
 
     /// - Throws: `ValidationError` for a reference to a member, a version or a parameter, which this client does not take.
     init(_ id: String, _ options: ClientOptions) throws {
@@ -45,10 +47,12 @@ struct SingleSecretClient {
     mutating func send(_ operation: String, _ write: (inout JSONWriter) -> Void = { _ in }) async throws
         -> SecretsAnswer
     {
-        try await client.call(operation) { [id] json in
+        let answer = try await client.call(operation) { [id] json in
             json.member("SecretId", id)
             write(&json)
         }
+        if answer.json?["DuringLockout"] != nil { hasWrittenDuringLockout = true }
+        return answer
     }
 
     /// Sends a request for the secret and returns the response's JSON. An error response is thrown.

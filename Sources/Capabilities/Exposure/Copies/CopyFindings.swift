@@ -69,11 +69,17 @@ extension LoginUseIndex {
             (later, "A later rotation will wait, since the login is also in"),
             (ended, "A login that no longer works is still in"),
         ].filter { $0.0 > 0 }.map { "\($1) \($0.counted("other value"))." }
+        let rotate = "conclave secret rotate \(owner.name.rawValue)"
+        let (remedy, advice) =
+            copies.allSatisfy(\.follows)
+            ? ("Each is a follower that lacks the current login.", "Update the followers: \(rotate)")
+            : (
+                "Give each copy its own database user, or delete it and let its application read this secret. After a "
+                    + "leak, 'conclave secret rotate --force' rotates at once.", "List the copies: \(rotate) --dry-run"
+            )
         return Finding(
             CopyFindingCode.rotationHasCopies, subject: "\(owner)", owner: .secret(owner.account, arn: "\(owner)"),
-            text: sentences.joined(separator: " ") + " Give each copy its own database user, or delete it and let its "
-                + "application read this secret. After a leak, 'conclave secret rotate --force' rotates at once.",
-            advice: "List the copies: conclave secret rotate \(owner.name.rawValue) --dry-run")
+            text: (sentences + [remedy]).joined(separator: " "), advice: advice)
     }
 
     private static func finding(for copy: PasswordCopy, of owner: SecretARN, blocks: Bool) -> Finding {

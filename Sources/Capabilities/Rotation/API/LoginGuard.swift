@@ -1,9 +1,9 @@
-internal import API
+package import API
 internal import AWSClient
 internal import Crypto
 internal import LMDB
 internal import RotationClient
-internal import Secrets
+package import Secrets
 internal import State
 internal import ValueScanning
 
@@ -19,7 +19,7 @@ final class LoginGuard: ValueGuard {
         throws(APIError) -> SecretBytes?
     {
         guard let login = try call.store.runQuery({ try $0.rotations.ownedLogin(in: record) }),
-            try !isLockedOut(login.rotation, call)
+            try !call.isLockedOut(login.rotation)
         else { return nil }
         let subject =
             "the database login that "
@@ -62,14 +62,6 @@ final class LoginGuard: ValueGuard {
 
     private func refusal(_ cause: String) -> APIError { APIError(.loginChange, "The value \(cause).") }
 
-    /// Any write may be the repair of a login that the database refuses.
-    private func isLockedOut(_ rotation: SecretRotation, _ call: Call) throws(APIError) -> Bool {
-        guard rotation.login?.verdict != .refused else { return true }
-        return try call.store.runQuery { store in
-            try store.environment.read { txn in try store.rotations.lockoutCause(of: rotation, at: call.now, in: txn) }
-        } != nil
-    }
-
     /// Returns a follower's value with its owner's user and password, if the caller may read those.
     private func caughtUp(_ follower: SecretBytes, with login: OwnedLogin, _ call: Call) throws(APIError)
         -> SecretBytes?
@@ -87,6 +79,27 @@ final class LoginGuard: ValueGuard {
             return nil
         }
         return try call.comparableValue(VersionSelector(id: version), of: login.owner)
+    }
+}
+
+extension Call {
+    /// Whether ``LoginGuard`` lets any value pass for the secret, because its own login is locked out.
+    package func isLockedOut(_ secret: SecretTarget) throws(APIError) -> Bool {
+        let rotation = try store.runQuery { store in
+            try secret.address.flatMap { try store.secrets.record(at: $0) }.flatMap {
+                $0.rotation == nil ? nil : try store.rotations.report(of: $0).rotation
+            }
+        }
+        guard let rotation else { return false }
+        return try isLockedOut(rotation)
+    }
+
+    /// Any write may be the repair of a login that the database refuses.
+    fileprivate func isLockedOut(_ rotation: SecretRotation) throws(APIError) -> Bool {
+        guard rotation.login?.verdict != .refused else { return true }
+        return try store.runQuery { store in
+            try store.environment.read { txn in try store.rotations.lockoutCause(of: rotation, at: now, in: txn) }
+        } != nil
     }
 }
 

@@ -51,9 +51,11 @@ package enum RotateSecret: SecretOperation {
                             + "to RotateSecret.")
                 }
                 try call.requireReplaceableValue(of: record, by: function)
-                let start: Reply<RotationCommand.Start> =
+                let start = try call.requireOwnLogin(of: record, by: function).flatMap {
+                    _ throws(APIError) -> Reply<RotationCommand.Start> in
                     input.rotatesImmediately == false
-                    ? try call.copyOfCurrentValue(of: record).map { .later(copy: $0) } : .now(.now(token: token))
+                        ? try call.copyOfCurrentValue(of: record).map { .later(copy: $0) } : .now(.now(token: token))
+                }
                 return try start.flatMap { start throws(APIError) in
                     try call.proposeRotationCommand(record, .rotate(function: function.arn.qualified, rules, start))
                 }

@@ -17,6 +17,18 @@ extension RotationPlanner {
         result.copySearch = try await secrets.searchCopies(of: result.arn.secretKey, planned: shape)
     }
 
+    /// Refuses the planned login if another rotation has taken it over.
+    func refuseTakenLogin(_ shape: LoginShape) async throws {
+        let address = SecretAddress(key: result.arn.secretKey, suffix: result.arn.suffix)
+        guard situation.boundLogin != nil,
+            let record = try await secrets.perform({ try $0.read { try $0.secrets.record(at: address) } })
+        else { return }
+        let refusal = try await secrets.perform { [binding = result.binding] in
+            try $0.takeoverRefusal(of: record, planned: binding, shape: shape)
+        }
+        if let refusal { throw LoginRefusal(.takenOver, refusal) }
+    }
+
     /// Refuses a set-up while a copy would stop working. An unchanged one only lists its copies, so that the caller can
     /// go on after a leak, unless nothing shows which of two rotations owns the login.
     func refuseCopies(isUnchanged: Bool) throws(LoginRefusal) {

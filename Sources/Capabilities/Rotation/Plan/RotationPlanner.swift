@@ -70,6 +70,7 @@ struct RotationPlanner {
         result.login = planned
         let settings = (present?.settings ?? [:]).merging(input.passwordSettings) { $1 }.filter { !$0.value.isEmpty }
         try await findCopies(&shape)
+        try await refuseTakenLogin(shape)
         try await findFollowers(of: planned, &shape)
         let keepsFunction =
             situation.keepsFunction

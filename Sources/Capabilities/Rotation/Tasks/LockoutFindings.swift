@@ -112,9 +112,23 @@ struct LockoutFindings: Sendable {
     /// Returns nil for a secret that is deleted, or that another region has taken over.
     private func finding(for lockout: Lockout, arn: SecretARN?) throws -> Finding? {
         guard let arn, try names.isLivePrimary(arn) else { return nil }
+        let (text, advice) = try describeTakeover(of: arn) ?? (lockout.text, lockout.advice(arn))
         return Finding(
             RotationFindingCode.rotationLockout, subject: "\(arn)", owner: .secret(arn.account, arn: "\(arn)"),
-            text: lockout.text, advice: lockout.advice(arn), since: lockout.since)
+            text: text, advice: advice, since: lockout.since)
+    }
+
+    /// Does not name the other secret, which a reader of this finding may have no right to see.
+    private func describeTakeover(of arn: SecretARN) throws -> (String, String)? {
+        guard let record = try store.secrets.record(at: SecretAddress(key: arn.secretKey, suffix: arn.suffix)),
+            try store.rotations.successor(of: record, names: names) != nil
+        else { return nil }
+        return (
+            "The database refuses the secret's current login, which another secret's rotation has taken over. Leave the "
+                + "database's password as it is, since that secret's applications use it.",
+            "Give this secret its own database user, or delete it and let its application read the other one. "
+                + "This names it: conclave secret rotate \(arn) --dry-run"
+        )
     }
 }
 

@@ -157,21 +157,34 @@ enum RestoreSecret: SecretOperation {
     struct Output: OutputStructure {
         let secret: SecretOutput
         let hasResumedRotation: Bool
+        /// Why the rotation stays off, and what to do.
+        let rotationRefusal: String?
 
         func write(to json: inout JSONWriter) {
             secret.write(to: &json)
             if hasResumedRotation { json.member("RotationResumed", true) }
+            json.member("RotationRefusal", ifPresent: rotationRefusal)
         }
     }
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
         let found: Reply<SecretRecord?> = input.resumesRotation ? try call.find(secret) : .now(nil)
         return try found.flatMap { record throws(APIError) in
-            let resumes = record?.rotation?.settings?.isOffByDeletion == true && record?.primaryRegion == nil
-            return try call.change(secret) { resumes ? .rotation($0, .restoreSecret) : .restoreSecret($0) }.map {
-                outcome throws(APIError) in
-                Output(secret: try SecretOutput(outcome), hasResumedRotation: resumes)
+            guard let record, record.rotation?.settings?.isOffByDeletion == true, record.primaryRegion == nil else {
+                return try restore(secret, resumes: false, refusal: nil, call)
             }
+            return try call.takeoverRefusal(of: record).flatMap { refusal throws(APIError) in
+                try restore(secret, resumes: refusal == nil, refusal: refusal, call)
+            }
+        }
+    }
+
+    private static func restore(_ secret: SecretTarget, resumes: Bool, refusal: String?, _ call: Call) throws(APIError)
+        -> Reply<Output>
+    {
+        try call.change(secret) { resumes ? .rotation($0, .restoreSecret) : .restoreSecret($0) }.map {
+            outcome throws(APIError) in
+            Output(secret: try SecretOutput(outcome), hasResumedRotation: resumes, rotationRefusal: refusal)
         }
     }
 }

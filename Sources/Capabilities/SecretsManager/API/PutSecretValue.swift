@@ -40,12 +40,14 @@ enum PutSecretValue: SecretOperation {
         /// The labels that the version has now.
         let stages: [StagingLabel]
         var isLoginKept = false
+        var isDuringLockout = false
 
         func write(to json: inout JSONWriter) {
             secret.write(to: &json)
             json.member("VersionId", versionID.rawValue)
             if !stages.isEmpty { json.member("VersionStages", texts: stages) }
             if isLoginKept { json.member("LoginKept", true) }
+            if isDuringLockout { json.member("DuringLockout", true) }
         }
     }
 
@@ -58,9 +60,10 @@ enum PutSecretValue: SecretOperation {
             call, replacement throws(APIError) in
             var input = input
             if let replacement { input.value.replace(with: replacement) }
+            let isDuringLockout = try call.isLockedOut(secret)
             return try put(input, on: secret, call).map { output in
                 var output = output
-                output.isLoginKept = replacement != nil
+                (output.isLoginKept, output.isDuringLockout) = (replacement != nil, isDuringLockout)
                 return output
             }
         }

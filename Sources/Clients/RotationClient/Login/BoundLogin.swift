@@ -63,6 +63,13 @@ package struct BoundLogin: Equatable, Sendable {
         }
     }
 
+    /// Whether both have the same user, with or without a pooler's suffix.
+    package func namesUser(of other: BoundLogin) -> Bool {
+        var parts = LoginParts()
+        parts.user = user
+        return parts.namesUser(other.user)
+    }
+
     private var alwaysVerifiesTLS: Bool {
         let isLoopback = server.host == "localhost" || IPAddress(server.host)?.isLoopback == true
         return tls == .verify || tls == nil && !isLoopback

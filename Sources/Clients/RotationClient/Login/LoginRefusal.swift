@@ -17,6 +17,8 @@ package struct LoginRefusal: Error, Equatable, Sendable {
         case unfinished
         /// Rotating the secret in ``members``, which this one follows.
         case owner
+        /// Another login, since another secret's rotation has taken this one over.
+        case takenOver
         /// The caller's rights to a follower.
         case rights
     }

@@ -43,7 +43,7 @@ extension PlanView {
             case .copies: copiesRemedy
             case .unfinished:
                 "Finish it with 'conclave secret rotate \(name)\(ConnectionFlags().suffix)', or end it with 'conclave rotation abandon \(name)\(ConnectionFlags().suffix)'."
-            case .owner, .rights, nil: nil
+            case .owner, .takenOver, .rights, nil: nil
             }
         return [refusal?["Message"]?.text?.asOneLine, remedy].compactMap { $0 }.joined(separator: "\n")
     }

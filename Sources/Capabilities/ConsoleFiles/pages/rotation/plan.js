@@ -43,6 +43,7 @@ const REFUSAL_TITLES = {
   unfinished: "Finish or abandon the present rotation first, on the secret's Rotation tab.",
   administrator: "This administrator cannot be used.",
   owner: "This secret is a follower.",
+  takenOver: "Another secret rotates this login.",
   rights: "You may not change this set-up.",
 };
 const MAPPING_ADVICE =

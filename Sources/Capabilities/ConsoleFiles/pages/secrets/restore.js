@@ -5,11 +5,20 @@ import { conclave, secrets } from "../api/services.js";
 import { KEEP_LOGIN } from "./owned-login.js";
 
 /**
- * Also gives a follower the login that its owner's rotations have set while it was deleted.
+ * Fails after the restore if the secret's rotation must stay off.
  * @param {string} SecretId
  */
 export async function restoreSecret(SecretId) {
-  await secrets("RestoreSecret", { SecretId });
+  const { RotationRefusal } = await secrets("RestoreSecret", { SecretId });
+  await catchUpWithOwner(SecretId);
+  if (RotationRefusal) throw new Error(`The secret is restored, but its rotation stays off. ${RotationRefusal}`);
+}
+
+/**
+ * Gives a follower the login that its owner's rotations have set while it was deleted.
+ * @param {string} SecretId
+ */
+async function catchUpWithOwner(SecretId) {
   if (await missingRight(["conclave:DescribeRotation", SecretId])) return;
   const { Owner, OwnerIsNewer } = await conclave("DescribeRotation", { SecretId }).catch(() => ({}));
   if (!OwnerIsNewer) return;
