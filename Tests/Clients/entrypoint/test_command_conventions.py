@@ -35,7 +35,8 @@ UNIT_COUNTS = set(
 )
 # Selections of names, search filters, and the options to reset.
 ADDITIVE = set(
-    "access-request account action folder outcome prefix principal read read-secret request-id reset secret write".split()
+    """access-request account action folder not-a-copy outcome prefix principal read read-secret request-id reset
+    same-database secret write""".split()
 )
 PLAIN_ENDINGS = tuple(
     """-advertise -arn -bundle -bytes -claim -dir -directory -file -fingerprint -host -id -listen -mib -profile -region
