@@ -7,6 +7,7 @@ import os
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
 from botocore.exceptions import ClientError
@@ -16,12 +17,12 @@ from support.audit import AUDITED
 from support.certificates import Authority
 from support.databases import PostgreSQL, running_database
 from support.exposure import known, offboard
-from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
+from support.findings import WATCHED, wait_for_finding, wait_for_no_finding, warnings
 from support.functions import Invocation, call, command, policy, receive, rotation
 from support.grants import Person, put_grant
 from support.keys import user
 from support.marks import LONG, long_cases
-from support.node import Node, executable, new_name, plain_environment
+from support.node import Node, executable, new_name, new_value, plain_environment
 from support.relay import relay, suffix_pooler
 from support.runner import running_runner
 from support.running import running_node
@@ -35,6 +36,7 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("rotation", "runner", "everyday", "exposure")
 
 COPY = "login-copied"
+LOCKOUT = "rotation-lockout"
 OWNER_SHAPES = ["url", "json", "members", "password"]
 
 
@@ -106,6 +108,13 @@ class Application:
 
 def store_administrator(node: Node, engine: Engine) -> str:
     return make_folder(node.client(), {"keeper": engine.url(engine.server.administrator)}) + "keeper"
+
+
+def wait_for_healthy_logins(node: Node) -> None:
+    def is_healthy() -> bool:
+        return not any(found["code"].startswith(("rotation-", "login-")) for found in warnings(node))
+
+    wait_for(is_healthy, 30, "the findings about logins to end", every=0.5)
 
 
 def without_login(url: str) -> tuple[str, str]:
@@ -439,3 +448,85 @@ def test_step_that_stops_between_the_follower_and_the_owner_is_made_good(conclav
         ending == "abandon"
     )
     assert app.works() and app.url().split("@")[0] == app.url(app.owner).split("@")[0]
+
+
+@LONG
+@pytest.mark.parametrize(
+    ("has_administrator", "way_on"), [(False, "follow"), (True, "own user"), (False, "delete"), (True, "hand back")]
+)
+def test_restored_owner_does_not_rotate_a_login_that_its_follower_took_over(
+    make_node, postgres, tmp_path, has_administrator, way_on
+):
+    node = make_node(options=WATCHED).start()
+    app = Application(node, postgres)
+    former, options = app.owner, ["--every", "30d", "--yes", *(app.administrator() if has_administrator else [])]
+    with runner(node, postgres, tmp_path):
+        app.rotate(*options)
+        app.sm.delete_secret(SecretId=former)
+        app.owner = app.follower
+        app.rotate(*options)
+        taken_over = f"{app.owner} has taken over this login"
+
+        restored = app.cli.attempt("restore", former)
+        assert restored.returncode == 0 and taken_over in restored.stderr.decode(), restored.stderr
+        assert app.works(app.url(former)) == has_administrator
+        for more in ([], ["--dry-run"], ["--force"], options):
+            assert taken_over in app.cli.refusal("rotate", former, *more)
+        with pytest.raises(ClientError, match=taken_over):
+            app.sm.rotate_secret(SecretId=former, RotateImmediately=False)
+        described = app.sm.describe_secret(SecretId=former)
+        assert not described["RotationEnabled"] and "NextRotationDate" not in described
+
+        if way_on == "delete":
+            # The restored rotation can start only while the other one is off.
+            app.sm.cancel_rotate_secret(SecretId=app.owner)
+            app.sm.rotate_secret(SecretId=former)
+            finding = wait_for_finding(node, LOCKOUT)
+            assert "Leave the database's password" in finding["text"] and "own database user" in finding["advice"]
+            assert taken_over in app.cli.refusal("rotate", former, "--dry-run")
+            assert "cancel-rotate-secret" in app.cli.refusal("delete", former)
+            app.sm.cancel_rotate_secret(SecretId=former)
+            app.cli("delete", former)
+        elif way_on == "own user":
+            login = postgres.new_login()
+            app.cli("set", former, "--new-login", typed=postgres.url(login).encode())
+            app.cli("rotate", former, "--yes", "--user", login["username"])
+        else:
+            app.cli("set", former, "--new-login", typed=app.url().encode())
+        if way_on == "hand back":
+            app.sm.cancel_rotate_secret(SecretId=app.owner)
+            app.owner = former
+        app.rotate("--yes")
+        assert app.works() and (way_on == "delete" or app.works(app.url(former)))
+        assert (former in rotation(node, app.owner).get("Followers", [])) == (way_on == "follow")
+        wait_for_healthy_logins(node)
+
+
+@LONG
+@pytest.mark.parametrize(("way", "has_administrator"), [("set", False), ("edit", True), ("lockout", False)])
+def test_password_that_was_changed_by_hand_reaches_the_followers(make_node, postgres, tmp_path, way, has_administrator):
+    node = make_node(options=WATCHED).start()
+    app = Application(node, postgres)
+    with runner(node, postgres, tmp_path):
+        app.rotate("--every", "30d", "--yes", *(app.administrator() if has_administrator else []))
+        assert not app.cli.attempt("set", app.owner, typed=app.url(app.owner).encode()).stderr
+        login = app.login.with_changes(username=urlsplit(app.url()).username, password=new_value())
+        postgres.server.sql(f"ALTER ROLE {login['username']} PASSWORD '{login['password']}'")
+        url = postgres.url(login)
+        if way == "lockout":
+            assert command(node, "rotation", "check", app.owner).returncode == 1
+            done = app.cli.attempt("set", app.owner, typed=url.encode())
+        elif way == "set":
+            done = app.cli.attempt("set", app.owner, "--new-login", typed=url.encode())
+        else:
+            editor = app.cli.with_variables(EDITOR="sh -c 'printenv EDITED >\"$0\"'", EDITED=url)
+            done = editor.attempt("edit", app.owner, "--new-login")
+        step, warning = f"conclave secret rotate {app.owner}", done.stderr.decode()
+        assert done.returncode == 0 and app.follower in warning and step in warning, warning
+        assert not app.works()
+
+        assert wait_for_finding(node, COPY, confidential=True)["advice"].endswith(step)
+        assert wait_for_finding(node, "rotation-has-copies")["advice"].endswith(step)
+        app.rotate()
+        assert app.works() and app.works(app.url(app.owner)) and without_login(app.url()) == without_login(app.first)
+        wait_for_healthy_logins(node)
