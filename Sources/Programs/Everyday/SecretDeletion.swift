@@ -149,8 +149,8 @@ struct SecretRestore: AsyncParsableCommand {
             let token = UUID().uuidString.lowercased()
             _ = try await secret.call("PutSecretValue") { $0.members(of: current.value, version: token) }
         } catch {
-            FileHandles.printToStandardError(
-                "Warning: \(restored.name) may have an outdated login, and could not be updated: \(error)\n"
+            FileHandles.warn(
+                "\(restored.name) may have an outdated login, and could not be updated: \(error)\n"
                     + "'conclave secret rotate \(owner)\(ConnectionFlags().suffix)' gives it the current one.")
         }
     }

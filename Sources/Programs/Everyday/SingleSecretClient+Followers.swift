@@ -13,8 +13,8 @@ extension SingleSecretClient {
             let rotation = try? await client.callConclave("DescribeRotation", ["SecretId": arn]),
             case let followers = rotation.list("Followers").compactMap(\.text), !followers.isEmpty
         else { return }
-        FileHandles.printToStandardError(
-            "Warning: the followers of \(name) keep their login: \(followers.joined(separator: ", ")). If you have "
+        FileHandles.warn(
+            "the followers of \(name) keep their login: \(followers.joined(separator: ", ")). If you have "
                 + "changed it, run 'conclave secret rotate \(name)\(ConnectionFlags().suffix)' now, which updates them."
         )
     }

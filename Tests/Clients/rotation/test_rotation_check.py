@@ -206,7 +206,7 @@ MASKING_CASES = [
 
 
 def test_errors_mask_secret_values_and_keep_other_words(node: Any, sm: Any) -> None:
-    function = register(node)
+    function = register(node, "any", code=zip_archive({"bootstrap": "#!/bin/sh"}))
     shown = []
     for value, error, _ in MASKING_CASES:
         name = sm.create_secret(Name=new_name(), SecretString=value)["Name"]

@@ -265,8 +265,8 @@ struct RotationSetup {
     func removeFunction(replacedBy function: Function?) async {
         guard function?.registration != nil, let name = function?.plan?.replacedFunction else { return }
         do { try await removeIfUnused(name) } catch {
-            FileHandles.printToStandardError(
-                "Warning: the earlier function is no longer used, and could not be removed: \(error)\n"
+            FileHandles.warn(
+                "the earlier function is no longer used, and could not be removed: \(error)\n"
                     + "Remove it with 'conclave function delete \(name)\(ConnectionFlags().suffix)'.")
         }
     }
