@@ -5,7 +5,7 @@ import json
 import pytest
 from looks import check_accessibility
 
-from support.functions import Invocation, register
+from support.functions import Invocation, register, zip_archive
 from support.marks import LONG
 
 SECRET = "prod/shop/database"
@@ -26,7 +26,7 @@ def sample_data(node, sm):
     sm.create_secret(
         Name="production" * 20, Description="wide" * 60, Tags=[{"Key": "conclave:expires", "Value": "soon"}]
     )
-    function = register(node, FunctionName="shop-database")
+    function = register(node, "any", code=zip_archive({"bootstrap": "#!/bin/sh"}), FunctionName="shop-database")
     sm.rotate_secret(SecretId=SECRET, RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})
     for _ in range(4):
         Invocation(node, function).perform_step(json.dumps({**login, "password": "another example"})).end()
