@@ -51,7 +51,8 @@ struct NeededSecretTests: LoginScenario {
         let version = fixture.store.secrets.valueCipher.newVersion(
             VersionID("second"), (.string, SecretBytes(utf8: #"{"masterarn": "needed"}"#)),
             of: SecretReference.of("s").arn, at: fixture.now)
-        try fixture.apply(.putSecretValue(PutSecretValue(secret: .of("s"), version: version, stages: nil)))
+        let put = PutSecretValue(secret: .of("s"), version: version, stages: nil)
+        try fixture.apply(.putSecretValue(put), at: fixture.now)
     }
 
     private func refusal(toDelete name: String = "needed") throws -> DeletionRefusal? {
