@@ -12,38 +12,22 @@ import random
 import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 
 import pytest
 from botocore.exceptions import ClientError
 
-from support.admin import admin_json
-from support.audit import AUDITED
-from support.certificates import Authority
-from support.cluster import Cluster
-from support.databases import MariaDB, PostgreSQL, running_database
 from support.findings import warnings
 from support.functions import call, rotation
 from support.grants import GrantedUser, Person, put_grant
-from support.keys import SHORT
+from support.login_site import Site, running_site
 from support.marks import long_cases
 from support.node import Node, executable, new_name, new_value
-from support.runner import running_runner
-from support.sign_in import ScriptedProvider, enable
-from support.snapshots import schedule
-from support.stored_logins import (
-    SETTING,
-    SHAPES,
-    Engine,
-    MariaDBEngine,
-    PostgreSQLEngine,
-    RedisEngine,
-    logins_in,
-)
+from support.sign_in import ScriptedProvider
+from support.stored_logins import SETTING, SHAPES, Engine, logins_in
 from support.undo import moment
-from support.valkey import Servers
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("rotation", "runner", "everyday", "import", "exposure"), pytest.mark.timeout(900)]
@@ -81,43 +65,9 @@ def seeds() -> list:
     return long_cases(*range(int(first), int(last or first) + 1))
 
 
-@dataclass
-class Site:
-    """Three nodes with a backup and sign-in, a runner, and a server of each engine."""
-
-    cluster: Cluster
-    engines: list[Engine]
-    provider: ScriptedProvider
-    trust_file: Path
-    stack: ExitStack
-
-    def start_runner(self) -> None:
-        options = ("--trust-file", self.trust_file)
-        self.runner = self.stack.enter_context(
-            running_runner(self.cluster, self.cluster.directory, *options, uses_test_python=False)
-        )
-
-
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory, provider: ScriptedProvider) -> Iterator[Site]:
-    folder = tmp_path_factory.mktemp("logins")
-    (folder / "backups").mkdir()
-    with ExitStack() as stack:
-        databases = [stack.enter_context(running_database(server)) for server in (PostgreSQL, MariaDB)]
-        caches = Servers("redis", folder, Authority(folder))
-        stack.callback(caches.end)
-        engines = [PostgreSQLEngine(databases[0]), MariaDBEngine(databases[1]), RedisEngine(caches.start(tls=False))]
-        (folder / "trust.pem").write_text("".join(Path(database.authority.file).read_text() for database in databases))
-
-        cluster = Cluster(folder, options=[*AUDITED, *SHORT, "--snapshot-directory", str(folder / "backups")])
-        stack.callback(cluster.end)
-        node = cluster.start().nodes[0]
-        enable(node, provider)
-        schedule(node, "--every", "1h")
-        listing = ("operator", "snapshot", "list", "--format", "json")
-        wait_for(lambda: any(row.get("ranges") for row in admin_json(node, *listing)), 60, "the backup")
-        started = Site(cluster, engines, provider, folder / "trust.pem", stack)
-        started.start_runner()
+    with running_site(tmp_path_factory.mktemp("logins"), provider) as started:
         yield started
 
 
