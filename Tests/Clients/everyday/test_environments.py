@@ -260,7 +260,8 @@ def test_merge_never_removes_a_member_of_the_target(cli, sm):
 def test_copy_leaves_rotating_and_deleted_secrets_alone_and_names_what_it_skips(node, cli, sm):
     source = make_folder(sm, {"rotating": {"a": "new"}, "deleted": "new"})
     target = make_folder(sm, {"rotating": {"a": "old"}, "deleted": "old"})
-    sm.rotate_secret(SecretId=target + "rotating", RotationLambdaARN=register(node), RotateImmediately=False)
+    function = register(node, variables={"JSON_KEY": "a"})
+    sm.rotate_secret(SecretId=target + "rotating", RotationLambdaARN=function, RotateImmediately=False)
     sm.delete_secret(SecretId=target + "deleted")
     key = make_key(node)
     sm.create_secret(Name=source + "guarded", SecretString="x", KmsKeyId=key, Tags=[{"Key": "team", "Value": "a"}])

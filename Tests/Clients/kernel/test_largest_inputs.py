@@ -13,6 +13,7 @@ import pytest
 
 from support.audit import AUDITED
 from support.costs import MIB, Meter, model, request, signer, start_capped
+from support.functions import register
 from support.keys import user
 from support.largest import LargestInput, text
 from support.marks import LONG
@@ -32,7 +33,7 @@ CONCLAVE_INPUTS = {
     "TestRotation": lambda stock: {"SecretId": stock.secret, "FunctionName": stock.function},
     "BindLogin": lambda stock: {
         "SecretId": stock.secret,
-        "FunctionName": stock.function,
+        "FunctionName": register(stock.node, "conclave.postgresql-alternating-users"),
         "Login": {"Engine": "postgres", "Server": "a" * 253, "User": "_clone" * 341, "Administrator": stock.secret},
     },
     "PlanRotation": lambda stock: {
