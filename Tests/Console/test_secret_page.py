@@ -240,7 +240,7 @@ def test_different_value_can_be_saved_after_a_lost_response(window, sm, name):
         if "PutSecretValue" not in route.request.headers.get("x-amz-target", ""):
             route.fallback()
             return
-        sm.put_secret_value(**route.request.post_data_json)
+        sm.put_secret_value(**{key: value for key, value in route.request.post_data_json.items() if key != "Login"})
         route.fulfill(status=500, json={"__type": "InternalServiceError"})
 
     sm.create_secret(Name=name, SecretString="first")

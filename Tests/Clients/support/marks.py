@@ -14,7 +14,7 @@ IS_LONG = bool(os.environ.get("CONCLAVE_LONG"))
 LONG = pytest.mark.long
 SLICES = 12
 # Costly files that would make the slice of their name the longest, and the slice that has them instead.
-MOVED_FILES = {"test_resume.py": 3}
+MOVED_FILES = {"test_resume.py": 3, "test_denials.py": 12}
 # Files whose slow tests would be too much for one slice. They use `dealt_cases`, and every slice collects them.
 DEALT_FILES = {"test_unconfirmed_commands.py"}
 LISTS_OPEN_FILES = pytest.mark.skipif(os.geteuid() != 0, reason="only root may list the open files of a node")
