@@ -112,7 +112,7 @@ def _create_items(world: World, workload: Workload) -> None:
     effects: State = {Fact(item, ACCESS): ALLOWED for item in (LOGIN, *ACCESS_KEYS)}
     world.history.record(primary.name, {**effects, Fact(LOGIN, TAG): "untagged"}, time.time())
     world.rotations.hand_over(primary.name, time.time())
-    _require(primary.run(["conclave", "secret", "rotate", LOGIN, "--every", "30d"]))
+    _require(primary.run(["conclave", "secret", "rotate", LOGIN, "--every", "30d", "--yes"]))
     state = world.observe(primary).state
     wait_for(
         lambda: all(world.reader.read(site).state == state for site in world.production[1:]),
