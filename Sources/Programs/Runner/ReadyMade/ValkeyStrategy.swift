@@ -32,7 +32,8 @@ struct ValkeyStrategy: LoginStrategy {
         let value = try await secret.currentBytes()
         let current = try secret.login(in: value)
         var request = try secret.helperRequest(action, engine: "valkey", users: "single", current: current)
-        if !secret.invocation.isDryRun,
+        // A check is about the current value. It may precede the revision of a pending one that the binding refuses.
+        if action != "check",
             let pending = try secret.pendingLogin(in: try await secret.pendingValue(), beside: current)
         {
             request.set("pending", pending.object.json)
