@@ -79,7 +79,7 @@ def test_lockout_is_critical_and_one_command_ends_it(own_node, database, cause):
             call(own_node, "TestRotation", SecretId=login.name)
             Invocation(own_node, login.function).end("refused")
         # Another function's test says nothing about the login.
-        other = register(own_node)
+        other = register(own_node, "any", code=zip_archive({"bootstrap": "#!/bin/sh"}))
         call(own_node, "TestRotation", SecretId=login.name, FunctionName=other)
         Invocation(own_node, other).end()
     elif cause == "unlabelled":

@@ -20,7 +20,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from support.findings import warnings
-from support.functions import call, rotation
+from support.functions import raw_call, rotation
 from support.grants import GrantedUser, Person, put_grant
 from support.login_site import Site, running_site
 from support.marks import long_cases
@@ -385,7 +385,8 @@ class Walk:
         def is_idle(name: str) -> bool:
             report = rotation(self.site.cluster, name)
             if report.get("Failures"):
-                call(self.site.cluster, "RetryRotation", SecretId=name)
+                # This is refused if the rotation has ended meanwhile.
+                raw_call(self.site.cluster, "RetryRotation", SecretId=name)
             return "Step" not in report
 
         for application in self.applications:

@@ -115,7 +115,7 @@ def test_refused_login_is_a_finding_until_a_new_value_passes_or_rotation_is_canc
 def test_due_rotation_waits_until_its_login_works(make_node, save) -> None:
     original = make_node(options=["--short-schedules", "true"]).start()
     function = register(original, DATABASE)
-    other_function = register(original)
+    other_function = register(original, "any", code=zip_archive({"bootstrap": "#!/bin/sh"}))
     arn = rotated_secret(original, function, "rate(10 seconds)")
     copy = save(original).restore("--short-schedules", "true").start()
     due = rotation(copy, arn)["NextTryDate"]
