@@ -196,7 +196,7 @@ def test_a_new_leader_finishes_the_rotation_and_does_not_repeat_it(cluster, prov
     end(node, request)
     wait_for(lambda: rotation(node, scene.db)["State"] == "waiting", SECONDS, "the rotation's start", every=0.3)
     leader.kill()
-    cluster.leader()
+    wait_for(lambda: cluster.leader() is not leader, SECONDS, "another leader", every=0.2)
     with running_runner(node, tmp_path / "second"):
         result, note = wait_for_result(node, request)
     # The lost leader's records may be incomplete, so the unread secret is rotated as well.
