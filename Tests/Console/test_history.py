@@ -295,7 +295,7 @@ def test_versions_that_the_trail_lacks_are_listed(window, tmp_path, request, fau
         snapshot = OldSnapshot(node, tmp_path / "snapshot")
         request.addfinalizer(snapshot.end)
         node.stop()
-        node = snapshot.restore(None, *AUDITED).start()
+        node = snapshot.restore(*AUDITED).start()
     edit(node.client(), "prod/shop/KEY", "third")
     console = show(window(node).load().sign_in(), "shop")
     assert_lines(console, "root changed KEY", "root changed KEY", "root created KEY")

@@ -410,7 +410,8 @@ def test_console_creates_the_same_function_as_the_cli(window, fresh_node, name, 
     console.choose("New values", kind)
     console.expand("More settings")
     for label, text in {"Function name": "page-{}", **entries}.items():
-        console.enter(label, text.format(name))
+        # The plan's questions are hidden for these kinds, and ask for an administrator too.
+        dialog.get_by_label(label, exact=True).filter(visible=True).fill(text.format(name))
     check_accessibility(console, f"setup-{options.split()[1]}")
     console.press("Save and rotate")
     expect(dialog).to_contain_text("--allow-url-host=rotate.example.org" if "URL" in entries else NO_RUNNER)
