@@ -40,6 +40,15 @@ export function newLoginChoice() {
 }
 
 /**
+ * Stores a value as a new version, into which the node inserts the current login.
+ * @type {(SecretId: string, value: { SecretString?: string, SecretBinary?: string }) => Promise<unknown>}
+ */
+export function putWithCurrentLogin(SecretId, { SecretString, SecretBinary }) {
+  const ClientRequestToken = crypto.randomUUID();
+  return secrets("PutSecretValue", { SecretId, SecretString, SecretBinary, ClientRequestToken, ...KEEP_LOGIN });
+}
+
+/**
  * Moves AWSCURRENT from one version to another. If that would replace the login, it stores the rest of that version's
  * value as a new version, as `conclave secret rollback` does.
  * @param {string} SecretId
@@ -58,13 +67,6 @@ export async function rollBack(SecretId, from, to, members = {}) {
   } catch (error) {
     const earlier = isLoginRefusal(error) && (await ifAllowed(secrets("GetSecretValue", { SecretId, VersionId: to })));
     if (!earlier) throw error;
-    const { SecretString, SecretBinary } = earlier;
-    await secrets("PutSecretValue", {
-      SecretId,
-      SecretString,
-      SecretBinary,
-      ClientRequestToken: crypto.randomUUID(),
-      ...KEEP_LOGIN,
-    });
+    await putWithCurrentLogin(SecretId, earlier);
   }
 }

@@ -2,7 +2,7 @@
 
 import { missingRight } from "../api/rights.js";
 import { conclave, secrets } from "../api/services.js";
-import { KEEP_LOGIN } from "./owned-login.js";
+import { putWithCurrentLogin } from "./owned-login.js";
 
 /**
  * Fails after the restore if the secret's rotation must stay off.
@@ -23,14 +23,7 @@ async function catchUpWithOwner(SecretId) {
   const { Owner, OwnerIsNewer } = await conclave("DescribeRotation", { SecretId }).catch(() => ({}));
   if (!OwnerIsNewer) return;
   try {
-    const { SecretString, SecretBinary } = await secrets("GetSecretValue", { SecretId });
-    await secrets("PutSecretValue", {
-      SecretId,
-      SecretString,
-      SecretBinary,
-      ClientRequestToken: crypto.randomUUID(),
-      ...KEEP_LOGIN,
-    });
+    await putWithCurrentLogin(SecretId, await secrets("GetSecretValue", { SecretId }));
   } catch (error) {
     const { message } = /** @type {Error} */ (error);
     throw new Error(`The secret is restored, but may have an outdated login. Rotate ${Owner} to update it. ${message}`);
