@@ -17,6 +17,10 @@ final class Supervisor: Sendable {
         /// Whether descendants are signalled only after their parents have exited.
         var signalsMainOnly: Bool
         var masksOutput: Bool
+        /// Receives the variables that any process of the program may still have, and those of its next start.
+        var onUse: @Sendable (_ running: SecretVariables, _ next: SecretVariables) -> Void = { _, _ in }
+        /// Runs just before this process exits.
+        var onExit: @Sendable () -> Void = {}
     }
 
     private let desiredVariables = Mutex<SecretVariables?>(nil)

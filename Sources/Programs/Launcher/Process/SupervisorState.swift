@@ -58,7 +58,7 @@ struct SupervisorState {
         processes.forward(signal)
         if number == SIGTSTP || number == SIGCONT { isSuspending = number == SIGTSTP }
         guard [SIGTERM, SIGINT, SIGQUIT, SIGHUP].contains(number), !linux_was_ignored(number) else { return }
-        if currentVariables == nil { Self.terminate(as: .signalled(number)) }
+        if currentVariables == nil { terminate(as: .signalled(number)) }
         // Many programs reload on SIGHUP.
         guard number != SIGHUP || signal.is_from_kernel else { return }
         wasAskedToExit = true
@@ -107,6 +107,7 @@ struct SupervisorState {
         if let pendingExit { return exitAfterOutput(as: pendingExit) }
         guard let desiredVariables else { return }
         guard let currentVariables else { return start(with: desiredVariables) }
+        settings.onUse(currentVariables, desiredVariables)
         if shutdown == nil, !isTerminating,
             case let changedNames = currentVariables.names(differingIn: desiredVariables), !changedNames.isEmpty
         {
@@ -134,9 +135,9 @@ struct SupervisorState {
         let isDrained = output?.drain() ?? true
         guard isDrained || outputDeadline.map({ $0 <= .now }) == true else { return }
         if case .exited(0) = termination, !isDrained || output?.hasLostOutput == true {
-            Self.terminate(as: .exited(RunCommand.failureStatus))
+            terminate(as: .exited(RunCommand.failureStatus))
         }
-        Self.terminate(as: termination)
+        terminate(as: termination)
     }
 
     /// Waits for all of the program's processes: a server started by a wrapper would otherwise keep its port and its
@@ -151,12 +152,13 @@ struct SupervisorState {
     }
 
     private mutating func start(with desiredVariables: SecretVariables) {
+        settings.onUse(desiredVariables, desiredVariables)
         do {
             let pipes = try output?.open(masking: desiredVariables) ?? [:]
             processes.mainPID = try program.start(with: desiredVariables, pipes: pipes)
         } catch {
             logger.error("\(error)")
-            Self.terminate(as: .exited((error as? UserProgram.Failure)?.status ?? RunCommand.failureStatus))
+            terminate(as: .exited((error as? UserProgram.Failure)?.status ?? RunCommand.failureStatus))
         }
         processes.forgetStopRequests()
         currentVariables = desiredVariables
@@ -166,7 +168,8 @@ struct SupervisorState {
     }
 
     /// Exits the way the program did. Skips libraries' exit handlers, since other threads still use those libraries.
-    private static func terminate(as termination: ProcessExit) -> Never {
+    private func terminate(as termination: ProcessExit) -> Never {
+        settings.onExit()
         switch termination {
         case .exited(let status): _exit(status)
         case .signalled(let signal):
