@@ -16,6 +16,8 @@ package enum EnvironmentVariables {
     package static let idToken = "CONCLAVE_ID_TOKEN"
     /// Holds an application's access key, and the address, region and CAs of its cluster.
     package static let appToken = "CONCLAVE_APP_TOKEN"
+    /// Names a file with the same content.
+    package static let appTokenFile = "CONCLAVE_APP_TOKEN_FILE"
     /// Selects an AWS profile for Conclave's commands alone.
     package static let profile = "CONCLAVE_PROFILE"
     /// Tells a nested `conclave run` which environment of which project file the outer one has set.
@@ -26,12 +28,18 @@ package enum EnvironmentVariables {
     /// Tests/.
     private static let nonSettingNames: Set<String> = [
         joinToken, secretAccessKey, kubernetes, "CONCLAVE_ACCESS_KEY_ID", "CONCLAVE_ACCOUNT", "CONCLAVE_BINARY",
-        idToken, appToken, profile, runEnvironment, noFallbackProfile, "CONCLAVE_CHECK",
+        idToken, appToken, appTokenFile, profile, runEnvironment, noFallbackProfile, "CONCLAVE_CHECK",
         "CONCLAVE_ENDPOINTS", "CONCLAVE_EXPLORE", "CONCLAVE_LONG", "CONCLAVE_NODES", "CONCLAVE_PRODUCTS_ONLY",
         "CONCLAVE_PROMTOOL", "CONCLAVE_QUICK_BUILD",
         "CONCLAVE_REGION", "CONCLAVE_SECOND_ENDPOINT", "CONCLAVE_STATE_DIR", "CONCLAVE_TERRAFORM", "CONCLAVE_VENV",
         "CONCLAVE_CHAOS_SECONDS", "CONCLAVE_RELEASES", "CONCLAVE_SEEDS", "CONCLAVE_STATIC_CLIENT",
     ]
+
+    /// The variable that selects the application token, even if it is empty; nil if there is none.
+    package static var appTokenVariable: String? {
+        [appTokenFile, appToken].first { getenv($0).map { $0.pointee != 0 } == true }
+            ?? [appToken, appTokenFile].first(where: isEmpty)
+    }
 
     /// Returns the variable name for a setting: `data-dir` becomes `CONCLAVE_DATA_DIR`.
     package static func name(of setting: String) -> String {

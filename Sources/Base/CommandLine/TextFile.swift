@@ -39,7 +39,8 @@ package enum TextFile {
         }
     }
 
-    private static func content(_ path: String) throws(CommandFailure) -> SecretBytes {
+    /// Reads the bytes of a file into memory that is wiped.
+    package static func content(_ path: String) throws(CommandFailure) -> SecretBytes {
         // Standard input from `kubectl exec -i` may be owned by root, and then cannot be reopened by path.
         let descriptor = path == "/dev/stdin" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {

@@ -41,7 +41,7 @@ struct AgentConfiguration: Sendable {
         let source = ClientSettingsSource(
             flags: flags, variable: EnvironmentVariables.text,
             file: try path.map { try AgentConfigFile(path: $0) } ?? file,
-            appToken: ClientSettingsSource.appTokenVariable)
+            appToken: AppToken.fromEnvironment())
         var newConfiguration = try AgentConfiguration(source, files: fileFlags, previousFiles: agentSettings.files)
         let needsRestart =
             newConfiguration.agentSettings.listener != agentSettings.listener
@@ -123,7 +123,8 @@ extension ClientSettings {
         case .login(let profile):
             files.append((profile.configFile, "AWS's configuration file"))
             if let cache = profile.cache { files.append((cache.path, "the cache of the session")) }
-        case .environmentVariables, .appToken, .external, .job, .role: break
+        case .appToken(let token): if let path = token.file { files.append((path, "the application token's file")) }
+        case .environmentVariables, .external, .job, .role: break
         }
         return files
     }

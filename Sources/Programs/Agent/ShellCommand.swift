@@ -11,7 +11,7 @@ internal import Processes
 struct ShellCommand: Sendable {
     private static let hiddenVariables = [
         "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", EnvironmentVariables.appToken,
-        SystemdNotifier.socketVariable,
+        EnvironmentVariables.appTokenFile, SystemdNotifier.socketVariable,
     ]
 
     let text: String
@@ -19,7 +19,7 @@ struct ShellCommand: Sendable {
     func start() throws(ClientFailure) -> Running {
         var environment = EnvironmentVariables.entries { !Self.hiddenVariables.contains($0) }
         // Without the token, a nested conclave would act as the person who has signed in on this machine.
-        let blocksFallback = EnvironmentVariables.secret(EnvironmentVariables.appToken) != nil
+        let blocksFallback = EnvironmentVariables.appTokenVariable != nil
         let entry = blocksFallback ? strdup("\(EnvironmentVariables.noFallbackProfile)=1") : nil
         defer { free(entry) }
         if let entry { environment.insert(entry, at: 0) }

@@ -20,7 +20,7 @@ struct ClientEnvironment {
         "AWS_ENDPOINT_URL_LAMBDA", "AWS_ENDPOINT_URL_KMS", "AWS_ENDPOINT_URL_SSM", "AWS_ENDPOINT_URL_CLOUDTRAIL",
         "AWS_ENDPOINT_URL_SIGNIN",
         "AWS_DEFAULT_PROFILE", "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", EnvironmentVariables.profile,
-        EnvironmentVariables.appToken,
+        EnvironmentVariables.appToken, EnvironmentVariables.appTokenFile,
     ]
 
     let file: String

@@ -14,7 +14,8 @@ package struct ConnectionHelp: ParsableCommand {
             An option overrides both. The command 'whoami' shows which settings apply, and where each comes from.
 
             Without --profile or --job-token, CONCLAVE_APP_TOKEN supplies an application's key, endpoints, region and \
-            CAs, and AWS's variables and profiles are ignored. 'conclave access key create' prints such a token.
+            CAs, and AWS's variables and profiles are ignored. 'conclave access key create' prints such a token. \
+            CONCLAVE_APP_TOKEN_FILE names a file with the token instead.
 
             Without --profile, CONCLAVE_PROFILE selects a profile for conclave alone. If nothing names an endpoint, the \
             profile 'conclave' applies, which 'conclave login URL' writes. Both ignore AWS's variables for credentials, \

@@ -124,8 +124,8 @@ package struct LoginCommand: AsyncParsableCommand {
         let isSelected = source.profileName == profile.name
         let selection = "export \(EnvironmentVariables.profile)=\(profile.name)"
         var warnings: [String] = []
-        if ClientSettingsSource.appTokenVariable != nil {
-            warnings = ["\(EnvironmentVariables.appToken) is set, and takes precedence over this sign-in; unset it."]
+        if let variable = EnvironmentVariables.appTokenVariable {
+            warnings = ["\(variable) is set, and takes precedence over this sign-in; unset it."]
         } else if isSelected, source.variable("AWS_ACCESS_KEY_ID") != nil {
             warnings = ["AWS_ACCESS_KEY_ID is set, and takes precedence over this sign-in; unset it, or \(selection)"]
         }

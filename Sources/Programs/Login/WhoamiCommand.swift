@@ -70,7 +70,7 @@ package struct WhoamiCommand: AsyncParsableCommand {
 
     /// Returns a warning if the cluster has a CA that the application token lacks: its next one, or a standby's.
     private static func missingCAWarning(_ client: APIClient) async -> String? {
-        let name = EnvironmentVariables.appToken
+        let name = AppToken.origin
         let knownKeys = Set(client.settings.tokenCAs.map(\.publicKeySHA256))
         do {
             let offered = try await client.currentEndpoint(for: "sts").offeredCAs(

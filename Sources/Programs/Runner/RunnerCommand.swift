@@ -114,7 +114,8 @@ extension ClientIdentity {
         switch root {
         case .webIdentity(let file), .profile(_, let file), .configProfile(_, let file): [file]
         case .login(let profile): [profile.cacheDirectory]
-        case .environmentVariables, .appToken, .external, .job, .role: []
+        case .appToken(let token): token.file.map { [$0] } ?? []
+        case .environmentVariables, .external, .job, .role: []
         }
     }
 }

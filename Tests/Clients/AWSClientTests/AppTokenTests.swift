@@ -123,7 +123,7 @@ struct AppTokenPrecedenceTests {
     ) throws -> ClientSettingsSource {
         ClientSettingsSource(
             flags: flags, variable: { variables[$0] }, file: try file.map { try AgentConfigFile($0, path: "a.yaml") },
-            appToken: SecretBytes(utf8: text))
+            appToken: AppToken.parse(SecretBytes(utf8: text), origin: AppToken.origin))
     }
 
     @Test("AWS's variables and the file's connection are ignored", arguments: AWSService.allCases)

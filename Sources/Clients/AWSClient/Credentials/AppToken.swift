@@ -10,7 +10,7 @@ package import HTTPClient
 package struct AppToken: Sendable {
     /// More than a token with dozens of nodes and CAs needs, and less than Linux allows for a variable.
     package static let byteCountMax = 65_536
-    private static let marker = TokenText.appMarker
+    static let marker = TokenText.appMarker
     private static let prefix = marker + "1"
     private static let checksumByteCount = 4
 
@@ -21,6 +21,11 @@ package struct AppToken: Sendable {
     package let endpoints: [APIEndpoint]
     /// Trusted in addition to the system's CAs.
     package let cas: [Certificate]
+    /// The file from which the token was read.
+    package internal(set) var file: String?
+
+    /// The variable that supplies the token, for messages.
+    package static var origin: String { EnvironmentVariables.appTokenVariable ?? EnvironmentVariables.appToken }
 
     package init(
         accessKeyID: String, secret: SecretBytes, region: String, endpoints: [APIEndpoint], cas: [Certificate]

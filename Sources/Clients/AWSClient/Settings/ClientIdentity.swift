@@ -10,7 +10,7 @@ package enum ClientIdentity: Equatable, Sendable {
     case job(JobToken)
     /// The key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, plus AWS_SESSION_TOKEN if set.
     case environmentVariables
-    /// The key in CONCLAVE_APP_TOKEN.
+    /// The key of an application token.
     case appToken(AppToken)
     /// A profile's key in AWS's credentials file.
     case profile(String, file: String)
@@ -35,7 +35,10 @@ package enum ClientIdentity: Equatable, Sendable {
     package func userCredentials() throws(ClientFailure) -> AccessCredentials? {
         switch self {
         case .webIdentity, .job, .login, .external, .role: return nil
-        case .appToken(let token): return AccessCredentials(accessKeyID: token.accessKeyID, secret: token.secret)
+        case .appToken(let token):
+            // The file may have a new key by now, or may have been removed after the start.
+            let token = token.file.flatMap { try? AppToken.read($0).get() } ?? token
+            return AccessCredentials(accessKeyID: token.accessKeyID, secret: token.secret)
         case .environmentVariables:
             guard let id = EnvironmentVariables.text("AWS_ACCESS_KEY_ID"),
                 let secret = EnvironmentVariables.secret("AWS_SECRET_ACCESS_KEY")

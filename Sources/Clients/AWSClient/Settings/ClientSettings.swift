@@ -99,7 +99,7 @@ package struct ClientSettings: Sendable {
         guard !tokenCAs.isEmpty else { return ClientTLS(caPath: caFile, unknownCAAdvice: unknownCAAdvice) }
         return ClientTLS(
             caPEM: tokenCAs.map(\.pem).joined(), andSystemCAs: true,
-            unknownCAAdvice: "\(EnvironmentVariables.appToken) lacks its CA: create a new token with "
+            unknownCAAdvice: "\(AppToken.origin) lacks its CA: create a new token with "
                 + "'conclave access key create', or give the CA with --ca-bundle")
     }
 

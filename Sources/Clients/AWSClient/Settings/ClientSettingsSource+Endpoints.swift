@@ -183,7 +183,7 @@ extension ClientSettingsSource {
         if let flag = rawSetting("endpoint-url", in: .flag) { return flag }
         if let token = try appToken?.get() {
             return RawSetting(
-                text: token.endpoints.map(\.url).joined(separator: ","), origin: EnvironmentVariables.appToken)
+                text: token.endpoints.map(\.url).joined(separator: ","), origin: AppToken.origin)
         }
         let fileSetting = rawSetting("endpoint-url", in: .file)
         guard settingThatIgnoresEndpoints == nil else { return fileSetting }

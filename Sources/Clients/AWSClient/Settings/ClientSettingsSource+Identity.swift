@@ -20,7 +20,7 @@ extension ClientSettingsSource {
         if usesJobToken { return try selectedJobIdentity() }
         for layer in Layer.allCases {
             if layer == .variable, let token = try appToken?.get() {
-                return ResolvedIdentity(identity: .appToken(token), origin: EnvironmentVariables.appToken)
+                return ResolvedIdentity(identity: .appToken(token), origin: AppToken.origin)
             }
             if layer == .variable, variable("AWS_ACCESS_KEY_ID") != nil {
                 return ResolvedIdentity(identity: .environmentVariables, origin: "AWS_ACCESS_KEY_ID")

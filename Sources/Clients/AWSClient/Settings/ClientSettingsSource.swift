@@ -1,6 +1,5 @@
 package import AgentConfig
 package import CommandLine
-package import Crypto
 
 /// The sources of a client's settings, in order of precedence: flags, environment variables, the configuration file,
 /// and the AWS profile. A profile that `--profile` selects hides the variables for the settings that it defines.
@@ -41,17 +40,11 @@ package struct ClientSettingsSource {
     /// The application token, or why it is unusable. Nil if there is none, or if `--profile` or `--job-token` wins.
     private(set) var appToken: Result<AppToken, CommandFailure>?
 
-    /// The value of `CONCLAVE_APP_TOKEN`. Unlike other variables it counts even if it is empty: an application whose
-    /// token was not filled in must not run with another identity.
-    package static var appTokenVariable: SecretBytes? {
-        let name = EnvironmentVariables.appToken
-        return EnvironmentVariables.isEmpty(name) ? SecretBytes(utf8: "") : EnvironmentVariables.secret(name)
-    }
-
-    /// - Parameter appToken: Usually ``appTokenVariable``. Nil for a command that works on profiles, such as `login`.
+    /// - Parameter appToken: Usually ``AppToken/fromEnvironment()``. Nil for a command that works on profiles, such as
+    ///   `login`.
     package init(
         flags: [String: String] = [:], variable: @escaping (String) -> String? = { _ in nil },
-        file: AgentConfigFile? = nil, appToken: SecretBytes? = nil
+        file: AgentConfigFile? = nil, appToken: Result<AppToken, CommandFailure>? = nil
     ) {
         self.flags = flags
         self.variable = variable
@@ -89,17 +82,14 @@ package struct ClientSettingsSource {
     }
 
     /// Takes a token whole, without a profile or any of AWS's variables.
-    private mutating func selectAppToken(_ text: SecretBytes) {
-        let name = EnvironmentVariables.appToken
+    private mutating func selectAppToken(_ token: Result<AppToken, CommandFailure>) {
+        appToken = token
         hideAWSVariables()
         profile = nil
         let otherFlag = ["web-identity-token-file", "shared-credentials-file"].first { flags[$0] != nil }
         if let other = variableSetting(EnvironmentVariables.profile)?.origin ?? otherFlag.map({ "--" + $0 }) {
-            appToken = .failure(CommandFailure("\(name) and \(other) both select credentials; remove one of them"))
-            return
-        }
-        do throws(InvalidValue) { appToken = .success(try AppToken(parsing: text)) } catch {
-            appToken = .failure(CommandFailure("\(name) \(error.reason)"))
+            appToken = .failure(
+                CommandFailure("\(AppToken.origin) and \(other) both select credentials; remove one of them"))
         }
     }
 
@@ -122,7 +112,7 @@ package struct ClientSettingsSource {
         switch layer {
         case .flag: flags[name].map { RawSetting(text: $0, origin: "--\(name)") }
         case .variable where name == "region" && usesAppToken:
-            (try? appToken?.get()).map { RawSetting(text: $0.region, origin: EnvironmentVariables.appToken) }
+            (try? appToken?.get()).map { RawSetting(text: $0.region, origin: AppToken.origin) }
         case .file where usesAppToken && ["profile", "ca-bundle"].contains(name): nil
         case .variable where name == "profile" && ownProfile != nil: ownProfile
         case .variable:

@@ -9,7 +9,7 @@ extension EnvironmentVariables {
         "AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
         "AWS_CONTAINER_AUTHORIZATION_TOKEN",
         "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", "CONCLAVE_ACCESS_KEY_ID", secretAccessKey, "CONCLAVE_AGENT_CONFIG",
-        idToken, appToken, profile,
+        idToken, appToken, appTokenFile, profile,
     ]
 }
 

@@ -64,7 +64,7 @@ package struct IdentityOptions: ParsableArguments {
             flags: flagValues.merging(flags) { own, _ in own }.compactMapValues { $0 },
             variable: EnvironmentVariables.text,
             file: try file.map { path throws(CommandFailure) in try AgentConfigFile(path: path) },
-            appToken: ClientSettingsSource.appTokenVariable)
+            appToken: AppToken.fromEnvironment())
         if !isQuiet { for warning in source.warnings { FileHandles.warn(warning + ".") } }
         return source
     }

@@ -28,7 +28,7 @@ extension ClientSettingsSource {
         if settings.tokenCAs.isEmpty {
             add("ca-bundle", settings.caFile ?? "the system's", from: rawSetting("ca-bundle")?.origin)
         } else {
-            add("ca-bundle", "the token's and the system's", from: EnvironmentVariables.appToken)
+            add("ca-bundle", "the token's and the system's", from: AppToken.origin)
         }
         return rows
     }

@@ -12,7 +12,7 @@ package struct PackagedNode: Sendable {
     /// Variables with which the user has chosen a cluster that may not be this node's.
     package static let clusterVariables = [
         "AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_SECRETS_MANAGER",
-        EnvironmentVariables.profile, EnvironmentVariables.appToken,
+        EnvironmentVariables.profile, EnvironmentVariables.appToken, EnvironmentVariables.appTokenFile,
         EnvironmentVariables.name(of: "endpoints"), EnvironmentVariables.name(of: "config"),
     ]
     private static let lookup = Result { () throws(CommandFailure) in try read() }

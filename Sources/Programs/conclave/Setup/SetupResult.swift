@@ -67,7 +67,7 @@ struct SetupResult {
         if let keys {
             add("\nThe root access key of the account \(keys.founding.account) is shown only once. Store it safely:\n")
             add(
-                "    unset \(EnvironmentVariables.profile) AWS_PROFILE AWS_SESSION_TOKEN \(EnvironmentVariables.appToken)"
+                "    unset \(EnvironmentVariables.profile) AWS_PROFILE AWS_SESSION_TOKEN \(EnvironmentVariables.appToken) \(EnvironmentVariables.appTokenFile)"
             )
             pieces.append(
                 SecretBytes(
