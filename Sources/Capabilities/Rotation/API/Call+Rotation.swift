@@ -13,10 +13,13 @@ internal import State
 struct RotationOutput: OutputStructure {
     let secret: SecretOutput
     var version: VersionID?
+    /// The time of a request to end a login.
+    var endingRequestedAt: Timestamp?
 
     func write(to json: inout JSONWriter) {
         secret.write(to: &json)
         if let version { json.member("VersionId", version.rawValue) }
+        if let endingRequestedAt { json.member("EndPreviousDate", endingRequestedAt) }
     }
 }
 

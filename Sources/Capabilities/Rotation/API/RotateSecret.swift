@@ -1,6 +1,7 @@
 internal import API
 internal import Policies
 internal import Secrets
+internal import State
 
 /// RotateSecret (behaviour 3.13): sets the function and rules, and starts a rotation or a test rotation.
 package enum RotateSecret: SecretOperation {
@@ -13,6 +14,7 @@ package enum RotateSecret: SecretOperation {
         let rules: RotationRulesInput?
         let externalRoleARN: String?
         let rotatesImmediately: Bool?
+        let ending: LoginEnding.Request?
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
@@ -22,6 +24,13 @@ package enum RotateSecret: SecretOperation {
             _ = members.optional("ExternalSecretRotationMetadata", ExternalRotationItem.listShape)
             externalRoleARN = members.optional("ExternalSecretRotationRoleArn", Shapes.roleARN)
             rotatesImmediately = members.optional("RotateImmediately", BooleanShape())
+            let oldLogin = members.optional("OldLogin", StringShape(oneOf: ["current", "previous"]))
+            let leavers = members.optional(
+                "Leavers", StringListShape(count: 0...LoginEnding.leaverCountMax, element: StringShape(1...256)))
+            let request = LoginEnding.Request(
+                oldLogin: oldLogin.map { $0 == "current" ? .current : .previous }, isForced: members.flag("Force"),
+                leavers: leavers ?? [])
+            ending = members.flag("EndPrevious") ? request : nil
         }
     }
 
@@ -38,6 +47,9 @@ package enum RotateSecret: SecretOperation {
     /// Validates in the same order as AWS, as far as that order is known.
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
         let token = try requireToken(input.token, orElse: .invalidParameter)
+        guard input.ending == nil || input.rotatesImmediately != false else {
+            throw APIError(.invalidParameter, "EndPrevious rotates now, so RotateImmediately cannot be false.")
+        }
         return try call.requireLive(secret).flatMap { record throws(APIError) in
             let rules = try input.rules?.rules(allowsShortSchedules: call.services.allowsShortSchedules)
             return try call.rotationFunction(input.lambdaARN, for: record) { condition($0, of: input) }.flatMap {
@@ -53,11 +65,19 @@ package enum RotateSecret: SecretOperation {
                 try call.requireReplaceableValue(of: record, by: function)
                 let start = try call.requireOwnLogin(of: record, by: function).flatMap {
                     _ throws(APIError) -> Reply<RotationCommand.Start> in
-                    input.rotatesImmediately == false
+                    if let request = input.ending {
+                        return .now(.init(request, orToken: token, at: try call.store.runQuery { try $0.level() }))
+                    }
+                    return input.rotatesImmediately == false
                         ? try call.copyOfCurrentValue(of: record).map { .later(copy: $0) } : .now(.now(token: token))
                 }
                 return try start.flatMap { start throws(APIError) in
                     try call.proposeRotationCommand(record, .rotate(function: function.arn.qualified, rules, start))
+                        .map { [now = call.now] output in
+                            guard case .ending = start else { return output }
+                            return RotationOutput(
+                                secret: output.secret, version: output.version, endingRequestedAt: now)
+                        }
                 }
             }
         }

@@ -21,6 +21,8 @@ private let boundLoginMarker: UInt8 = 0x80
 private let offByDeletionMarker: UInt8 = 0x40
 /// Added to the same byte for ``ReplicatedRotation/isOffAndLockedOut``.
 private let lockedOutMarker: UInt8 = 0x20
+/// Added to the same byte if a ``LoginEnding`` follows.
+private let endingMarker: UInt8 = 0x10
 /// Precedes the verdict of a ``LoginStatus`` that ends with the properties of level `.v0_13`.
 private let extendedLoginMarker: UInt8 = 0x80
 
@@ -52,6 +54,7 @@ extension RotationCommand: ByteCodable {
                 login: try reader.read(BoundLogin.self))
         case 14: self = .checkLoginIfDue
         case 15: self = .restoreSecret
+        case 16: self = .rotate(function: try reader.functionNameOrARN(), try reader.read(), .ending(try reader.read()))
         default: throw .unknownValue
         }
     }
@@ -59,13 +62,14 @@ extension RotationCommand: ByteCodable {
     package func write(to bytes: inout [UInt8]) {
         switch self {
         case .rotate(let function, let rules, let start):
-            bytes.write(UInt8(1))
+            if case .ending = start { bytes.write(UInt8(16)) } else { bytes.write(UInt8(1)) }
             bytes.write(function)
             bytes.write(rules)
             switch start {
             case .now(let token):
                 bytes.write(true)
                 bytes.write(token)
+            case .ending(let request): bytes.write(request)
             case .later(let copy):
                 bytes.write(false)
                 bytes.write(optional: copy) { $0.write($1) }
@@ -137,19 +141,21 @@ extension SecretRotation: StateRow {
 
     /// Whether a field of level `.v0_14` differs from its default. `apply` sets none below that level.
     private var hasExtendedFields: Bool {
-        plannedLogin != nil || loginDifference != nil || evidence != nil
+        plannedLogin != nil || loginDifference != nil || evidence != nil || endingDueAt != nil
     }
 
     private mutating func readExtendedFields(from reader: inout ByteReader) throws(DecodingFailure) {
         plannedLogin = try reader.read()
         loginDifference = try reader.read()
         evidence = try reader.read()
+        endingDueAt = try reader.read()
     }
 
     private func writeExtendedFields(to bytes: inout [UInt8]) {
         bytes.write(plannedLogin)
         bytes.write(loginDifference)
         bytes.write(evidence)
+        bytes.write(endingDueAt)
     }
 
     package func write(to bytes: inout [UInt8]) {
@@ -264,11 +270,12 @@ extension RotationSettings: ByteCodable {
     ) {
         var settings = Self(function: try reader.functionNameOrARN(), rules: try reader.read(), isEnabled: false)
         let byte = try reader.number(UInt8.self)
-        let state = byte & ~(boundLoginMarker | offByDeletionMarker | lockedOutMarker)
+        let state = byte & ~(boundLoginMarker | offByDeletionMarker | lockedOutMarker | endingMarker)
         guard state <= dormantMarker else { throw .unknownValue }
         settings.isEnabled = state == 1
         settings.isOffByDeletion = byte & offByDeletionMarker != 0
         if byte & boundLoginMarker != 0 { settings.boundLogin = try BoundLogin(from: &reader) }
+        if byte & endingMarker != 0 { settings.ending = try LoginEnding(from: &reader) }
         return (settings, state == dormantMarker, byte & lockedOutMarker != 0)
     }
 
@@ -278,8 +285,10 @@ extension RotationSettings: ByteCodable {
         var state: UInt8 = isDormant ? dormantMarker : isEnabled ? 1 : 0
         if isOffByDeletion { state |= offByDeletionMarker }
         if isLockedOut { state |= lockedOutMarker }
+        if ending != nil { state |= endingMarker }
         bytes.write(boundLogin == nil ? state : state | boundLoginMarker)
         boundLogin?.write(to: &bytes)
+        ending?.write(to: &bytes)
     }
 }
 

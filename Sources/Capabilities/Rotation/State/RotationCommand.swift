@@ -1,7 +1,7 @@
 package import ByteCodec
 package import RotationClient
 package import Secrets
-internal import State
+package import State
 
 /// A change to the rotation of a secret.
 package enum RotationCommand: Equatable, Sendable {
@@ -13,7 +13,7 @@ package enum RotationCommand: Equatable, Sendable {
     case cancel
     /// Starts the next attempt immediately.
     case retry
-    /// Abandons the run, and removes AWSPENDING from its version.
+    /// Abandons the run, and removes AWSPENDING from its version. Without a run, gives a ``LoginEnding`` up.
     case abandon
     /// Proposed by the leader: starts the rotation or attempt that is due at the mutation's time. A duplicate finds
     /// nothing due and has no effect.
@@ -37,6 +37,13 @@ package enum RotationCommand: Equatable, Sendable {
         case now(token: VersionID)
         /// Rotates in the next window. The function is tested now on a copy of the current value, if there is one.
         case later(copy: NewVersion?)
+        /// Leaves it to the scheduler to rotate until a login has ended. Since `.v0_14`.
+        case ending(LoginEnding.Request)
+
+        /// Below level `.v0_14`, a request that names the current login starts one plain rotation instead.
+        package init(_ request: LoginEnding.Request, orToken token: VersionID, at level: FeatureLevel) {
+            self = level < .v0_14 && request.oldLogin == .current ? .now(token: token) : .ending(request)
+        }
     }
 }
 

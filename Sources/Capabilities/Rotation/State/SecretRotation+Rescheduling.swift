@@ -16,6 +16,7 @@ extension SecretRotation {
         if let retryAt = login?.retryAt, retryAt > latest.adding(milliseconds: LoginStatus.retryMilliseconds) {
             login?.retryAt = now
         }
+        if let time = endingDueAt, time > latest.adding(milliseconds: Self.backoffMillisecondsMax) { endingDueAt = now }
         // The next window counts from the run's start.
         if let startedAt = run?.startedAt, startedAt > latest { run?.startedAt = now }
         if let time = lastRotatedAt, time > latest { lastRotatedAt = now }

@@ -15,6 +15,7 @@ extension SecretRotation {
     /// Sets the next window, counted from `time`.
     mutating func scheduleNextWindow(after time: Timestamp) {
         window = settings?.isEnabled == true ? settings?.schedule?.window(after: time) : nil
+        endingDueAt = settings?.isEnabled == true && owedEnding != nil ? endingDueAt ?? time : nil
     }
 
     /// Sets the window that an interrupted schedule would have, so that repeated interruptions postpone no rotation.
@@ -56,7 +57,7 @@ extension SecretRotation {
     /// Disables rotation. Labels and versions are kept, so that the run can resume later (behaviour 3.14).
     mutating func disable(at now: Timestamp, keepsLockout: Bool = false) {
         settings?.isEnabled = false
-        window = nil
+        (window, endingDueAt) = (nil, nil)
         if keepsLockout { endLoginDoubtUnlessLockedOut() } else { login = nil }
         dormancy = nil
         evidence?.unprovenSince = nil
@@ -73,6 +74,7 @@ extension SecretRotation {
         if isTest, login?.isAfterRecovery == false { login?.requestCheck() }
         // Moves the window, since the next rotation would otherwise start immediately.
         if !isTest, let window, window.lowerBound <= now { scheduleNextWindow(after: now) }
+        if !isTest, endingDueAt != nil { endingDueAt = now.adding(milliseconds: Self.backoffMillisecondsMax) }
     }
 
     /// Advances the run according to the result of its invocation.
@@ -96,7 +98,7 @@ extension SecretRotation {
         if run.step == .testSecret, login?.isAfterRecovery == true { endLoginDoubtUnlessLockedOut() }
         guard let nextStep = RotationStep(rawValue: run.step.rawValue + 1) else {
             return run.owns(currentVersion, at: level)
-                ? recordSuccess(at: now)
+                ? recordSuccess(functionKind: functionKind, at: now)
                 : recordFailure("The function has not moved AWSCURRENT to the new version.", at: now)
         }
         appendEvent(.stepDone, result.text, report: result.sentReport, at: now)
@@ -112,6 +114,7 @@ extension SecretRotation {
         let previousVersionID = currentVersion
         currentVersion = record.version(labelled: .current)?.id
         if currentVersion != previousVersionID {
+            restartEnding(ifRolledBackTo: record.version(labelled: .current))
             if login?.isAfterRecovery == true {
                 login?.requestCheck()
             } else if isFinishing(with: currentVersion, at: level) {
@@ -132,7 +135,7 @@ extension SecretRotation {
                 if run.owns(currentVersion, at: level), previousVersionID != currentVersion,
                     run.step == .finishSecret || !run.isAttemptInProgress
                 {
-                    recordSuccess(at: now)
+                    recordSuccess(functionKind: functionKind, at: now)
                 }
                 return
             }
@@ -163,10 +166,11 @@ extension SecretRotation {
             until: now.adding(milliseconds: min(Self.backoffMillisecondsMin << min(count, 20), limit)))
     }
 
-    private mutating func recordSuccess(at now: Timestamp) {
+    private mutating func recordSuccess(functionKind: DatabaseFunctionKind?, at now: Timestamp) {
         guard let run else { return }
         endRun(.succeeded, "", at: now)
         lastRotatedAt = now
+        advanceEnding(after: run, functionKind: functionKind)
         // Counts from the run's start at the earliest, so that a clock that has moved backwards does not schedule the
         // same window again.
         scheduleNextWindow(after: max(now, run.startedAt))

@@ -16,6 +16,8 @@ package struct RotationSettings: Equatable, Sendable {
     /// Whether the secret's deletion has turned the rotation off, and nobody has turned it on or off since. Since
     /// level `.v0_14`.
     package var isOffByDeletion = false
+    /// The latest request to end a login. It outlasts every other change of the settings, also turning rotation off.
+    package var ending: LoginEnding?
 
     package var schedule: RotationSchedule? { rules.flatMap { try? RotationSchedule($0) } }
 }
@@ -99,6 +101,8 @@ package struct SecretRotation: Equatable, Sendable {
     /// The login that a plan's test uses in place of the bound one. Nil unless that test is under way.
     var plannedLogin: BoundLogin?
     var loginDifference: LoginDifference?
+    /// When the next rotation of ``owedEnding`` may start. Nil while rotation is off, and in a replica.
+    var endingDueAt: Timestamp?
 
     /// When the leader must next start a rotation, a retry or a login check for this secret.
     package func dueAt(secret secretNumber: UInt64) -> Timestamp? {
@@ -114,6 +118,7 @@ package struct SecretRotation: Equatable, Sendable {
     func nextTryAt(secret secretNumber: UInt64) -> Timestamp? {
         if let login, login.holdsRotation { return login.retryAt }
         if let run { return if case .backingOff(let end) = run.phase { end } else { nil } }
+        if let endingDueAt { return endingDueAt }
         guard let window else { return nil }
         let windowMilliseconds = window.upperBound.millisecondsSince1970 - window.lowerBound.millisecondsSince1970
         return window.lowerBound.adding(

@@ -33,7 +33,9 @@ extension SecretRotationCommand: StateCommand {
 
     package var level: FeatureLevel {
         switch command {
-        case .bindLogin, .test(_, _, .some), .beginCheck(_, _, .some), .checkLoginIfDue, .restoreSecret: .v0_14
+        case .bindLogin, .test(_, _, .some), .beginCheck(_, _, .some), .checkLoginIfDue, .restoreSecret,
+            .rotate(_, _, .ending):
+            .v0_14
         default: .oldestServed
         }
     }
@@ -58,7 +60,8 @@ extension SecretRotationCommand: StateCommand {
         switch command {
         case .test(_, let copy, _): WrappedKey.dataKey(of: copy.value)
         case .rotate(_, _, .later(let copy)): WrappedKey.dataKey(of: copy?.value)
-        case .rotate(_, _, .now), .bindLogin, .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin,
+        case .rotate(_, _, .now), .rotate(_, _, .ending), .bindLogin, .cancel, .retry, .abandon, .startIfDue,
+            .beginCheck, .checkLogin,
             .resumeDormant,
             .reschedule, .checkLoginIfDue, .restoreSecret:
             []

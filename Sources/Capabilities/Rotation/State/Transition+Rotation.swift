@@ -52,6 +52,9 @@ extension Transition {
             guard responseVersion != nil else { throw StoreFailure.rotation(.notInProgress) }
             guard oldRotation.run?.phase != .paused else { throw StoreFailure.rotation(.disabled) }
             update.rotation.resume()
+        case .abandon where oldRotation.run == nil && record.unfinishedVersion == nil && oldRotation.owedEnding != nil:
+            update.rotation.settings?.ending?.oldLogin = .givenUp
+            update.rotation.endingDueAt = nil
         case .abandon:
             guard oldRotation.run != nil || record.unfinishedVersion != nil else {
                 throw StoreFailure.rotation(.notInProgress)
@@ -86,7 +89,7 @@ extension Transition {
         let resumesEditedRun = try resumesEditedRun(update, start, in: txn)
         update.rotation.settings = RotationSettings(
             function: function, rules: rules ?? previousSettings?.rules, isEnabled: true,
-            boundLogin: previousSettings?.boundLogin)
+            boundLogin: previousSettings?.boundLogin, ending: previousSettings?.ending)
         update.rotation.dormancy = nil
         if function != previousSettings?.function {
             update.rotation.login?.requestCheck()
@@ -95,7 +98,15 @@ extension Transition {
         if update.rotation.settings?.rules != previousSettings?.rules || previousSettings?.isEnabled != true {
             update.rotation.scheduleNextWindow(after: mutation.at)
         }
-        if let unfinishedToken = update.rotation.run?.token ?? update.record.unfinishedVersion {
+        if case .ending(let request) = start {
+            let isOwnFunction =
+                try store.rotations.loginKind(of: update.rotation, in: txn) == .shared
+                && databaseFunctionKind(for: update.rotation, in: txn) == nil
+            update.rotation.requestEnding(
+                request, hasPendingValue: update.record.unfinishedVersion != nil, isOwnFunction: isOwnFunction,
+                at: mutation.at)
+            update.rotation.resume()
+        } else if let unfinishedToken = update.rotation.run?.token ?? update.record.unfinishedVersion {
             // An unfinished rotation resumes when given its own token or, after a cancellation, any token (behaviour
             // 3.14).
             guard start == .now(token: unfinishedToken) || previousSettings?.isEnabled == false || resumesEditedRun
@@ -120,6 +131,7 @@ extension Transition {
         case .later(let copy):
             if let copy { try startTest(&update, by: function, on: copy, in: txn) }
             return copy?.id
+        case .ending: return update.rotation.run?.token
         }
     }
 

@@ -74,6 +74,11 @@ extension LogGenerator {
         try submit(.rotation(secret, .test(function: function, copy: newVersion(of: secret), login: login)))
         try runSteps(of: secret)
         try submit(.rotation(secret, .bindLogin(login, function: function)))
+        let request = LoginEnding.Request(oldLogin: maybe(.current), isForced: chance(30), leavers: [commonName()])
+        try submit(.rotation(secret, .rotate(function: function, nil, .ending(request))))
+        try submit(.rotation(secret, .startIfDue(token: VersionID(uniqueName()))))
+        try runSteps(of: secret)
+        if chance(30) { try submit(.rotation(secret, .abandon)) }
     }
 
     func codeID() -> CodeID { CodeID(deadline: now.adding(days: 1), nonce: random.next(), partCount: 1) }
