@@ -49,7 +49,8 @@ class NodeProcess:
     """Starts, signals and ends `conclave serve`. Subclasses choose its arguments."""
 
     # On two cores a node has one event loop by default, which would hide races between loops. Benchmarks clear this.
-    test_settings: ClassVar[dict[str, str]] = {"CONCLAVE_EVENT_LOOPS": "2"}
+    # Short holds keep a rotation from waiting a minute after a restart.
+    test_settings: ClassVar[dict[str, str]] = {"CONCLAVE_EVENT_LOOPS": "2", "CONCLAVE_HOLD_RENEW_SECONDS": "3"}
 
     def __init__(self, data: Path, log: Path, peer_address: str) -> None:
         self.data = data

@@ -78,7 +78,7 @@ package final class APIResponder: Responder {
             }
             if request.connection.isOverLimit, !endpoint.isRead { throw .refused(.throttled) }
             if endpoint.pausesPipeline { request.connection.pausePipeline() }
-            services.lastUseRecorder.record(call)
+            if endpoint.operation.updatesLastUse { services.lastUseRecorder.record(call) }
             if let region = exchange.signedRegion {
                 do throws(APIError) { try call.beginFailover(signedFor: region) } catch { throw .refused(error) }
             }

@@ -53,20 +53,30 @@ package struct LongPoll: Sendable {
     /// - Parameter call: The result of ``Call/withCurrentTime()``.
     /// - Throws: UnrecognizedClientException.
     package func revalidateSession(_ call: Call) throws(APIError) -> Reply<Void> {
-        guard let session = call.principal.session else { return .now(()) }
-        let tokens = try call.store.runQuery { _ in try call.services.sessionKeys.tokens() }
-        guard call.epochSeconds < session.expiresAt, let token = call.sessionToken,
-            tokens.open(token, of: call.principal.accessKeyID) != nil
-        else {
-            throw .unrecognizedClient
-        }
-        guard let claim = session.runnerClaim else { return .now(()) }
+        try call.requireValidSession()
+        guard let claim = call.principal.runnerClaim else { return .now(()) }
         guard let sessions = call.services.authorizer.runnerSessions else { throw .unrecognizedClient }
         return try sessions.requireActiveClaim(claim, call).map { _ in () }
     }
 }
 
 extension Call {
+    /// Checks that the caller's session, if it has one, has neither expired nor lost the key of its token. Only for
+    /// ``CostClass/watch``, whose calls keep that token.
+    package func requireValidSession() throws(APIError) {
+        guard let session = principal.session else { return }
+        let tokens = try store.runQuery { _ in try services.sessionKeys.tokens() }
+        guard epochSeconds < session.expiresAt, let sessionToken,
+            tokens.open(sessionToken, of: principal.accessKeyID) != nil
+        else { throw .unrecognizedClient }
+    }
+
+    /// Leaves a call that only repeats an earlier one out of the audit trail, like an ``Operation/isEmptyPoll(_:)``.
+    package func skipAuditRecord() {
+        exchange?.isEmptyPoll = true
+        exchange?.audit = nil
+    }
+
     /// Whether the client has asked for heartbeats. A failover call gets none, since the region may stop taking such calls.
     package var acceptsHeartbeats: Bool { failover == nil && exchange?.connection.acceptsHeartbeats == true }
 

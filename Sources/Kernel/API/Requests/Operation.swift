@@ -82,6 +82,9 @@ package protocol Operation: SendableMetatype {
     /// Whether calls are audited as reads. By default this follows from the verb in the name, as in CloudTrail.
     static var isAuditedAsRead: Bool { get }
 
+    /// Whether a call updates the last use of its access key or role, which writes to the log.
+    static var updatesLastUse: Bool { get }
+
     /// Like ``Service/answersWritesEarly``, for one write of another service. Only for a write that never returns a value
     /// or a credential.
     static var answersEarly: Bool { get }
@@ -112,6 +115,7 @@ extension Operation {
     package static var isAuditedAsRead: Bool {
         ["Get", "BatchGet", "Simulate", "List", "Describe", "Validate", "Lookup"].contains(where: name.hasPrefix)
     }
+    package static var updatesLastUse: Bool { true }
     package static var answersEarly: Bool { false }
     package static func finalizeAuditRecord(_ record: inout AuditFields) {}
     package static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { false }

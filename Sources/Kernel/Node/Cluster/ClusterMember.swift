@@ -275,15 +275,15 @@ package final class ClusterMember: Sendable {
         node.eventLoop.execute { [peerService] in peerService.value.answerCopyQuestion = handler }
     }
 
-    /// Queries all peers about the clients that poll them for work. A nil element stands for a peer that did not
+    /// Queries all peers about the clients that call them regularly. A nil element stands for a peer that did not
     /// respond.
     package func queryWorkers(_ query: ByteBuffer) async throws -> [ByteBuffer?] {
         try await node.eventLoop.flatSubmit { [peerService] in peerService.value.queryWorkers(query) }.get()
     }
 
-    /// Sets the handler for other nodes' ``queryWorkers(_:)``.
-    package func handleWorkerQueries(with handler: @escaping @Sendable (ByteBuffer) -> ByteBuffer) {
-        node.eventLoop.execute { [peerService] in peerService.value.answerWorkerQuestion = handler }
+    /// Adds a handler for other nodes' ``queryWorkers(_:)``. It returns no bytes for a query that is not its own.
+    package func handleWorkerQueries(with handler: @escaping @Sendable (ByteBuffer) async -> ByteBuffer) {
+        node.eventLoop.execute { [peerService] in peerService.value.workerQueryHandlers.append(handler) }
     }
 
     /// The cached view of the cluster, at most a second old. Nil during the first second.

@@ -51,8 +51,10 @@ extension PeerDesk {
                 PeerReply(status: 0, body: await answerCopyQuestion(body))
             }
         case .workers:
-            return node.eventLoop.makeFutureWithTask { [answerWorkerQuestion] in
-                PeerReply(status: 0, body: answerWorkerQuestion(body))
+            return node.eventLoop.makeFutureWithTask { [workerQueryHandlers] in
+                var answer = ByteBuffer()
+                for handler in workerQueryHandlers where answer.readableBytes == 0 { answer = await handler(body) }
+                return PeerReply(status: 0, body: answer)
             }
         case .verify:
             return node.eventLoop.makeFutureWithTask { [applier = node.applier, verifier] in

@@ -72,7 +72,7 @@ final class PeerDesk: PeerSender {
     var authority = CARotationState()
     /// Gives an empty answer until the node has started to copy.
     var answerCopyQuestion: @Sendable (ByteBuffer) async -> ByteBuffer = { _ in ByteBuffer() }
-    var answerWorkerQuestion: @Sendable (ByteBuffer) -> ByteBuffer = { _ in ByteBuffer() }
+    var workerQueryHandlers: [@Sendable (ByteBuffer) async -> ByteBuffer] = []
 
     static let beatMilliseconds: Int64 = 200
     private static let beatsPerSecond = 5
