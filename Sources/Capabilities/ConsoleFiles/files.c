@@ -471,6 +471,9 @@ static const ConsoleFile files[] = {
     {"rotation/functions.js", (Text){
         #embed "pages/rotation/functions.js" suffix(, 0)
     }},
+    {"rotation/holders.js", (Text){
+        #embed "pages/rotation/holders.js" suffix(, 0)
+    }},
     {"rotation/kinds.js", (Text){
         #embed "pages/rotation/kinds.js" suffix(, 0)
     }},
@@ -482,6 +485,9 @@ static const ConsoleFile files[] = {
     }},
     {"rotation/role.js", (Text){
         #embed "pages/rotation/role.js" suffix(, 0)
+    }},
+    {"rotation/rotate-now.js", (Text){
+        #embed "pages/rotation/rotate-now.js" suffix(, 0)
     }},
     {"rotation/rotation.css", (Text){
         #embed "pages/rotation/rotation.css" suffix(, 0)

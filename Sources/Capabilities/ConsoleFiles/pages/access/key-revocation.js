@@ -23,7 +23,8 @@ async function confirmRevocation({ UserName, AccessKeyId, CreateDate }, userARN)
     h("small", "Uses are recorded hourly and for this region only, so the key may be in use now."),
     h("p", "Calls with this key or its token are refused at once, in every environment, and the key's sessions end."),
     rightsList(UserName, rights),
-    h("p", `${advice} The audit trail lists its calls, and those of its sessions.`),
+    h("p", `${advice} For one that rotates, choose Rotate now and “The value has leaked”.`),
+    h("p", "The audit trail lists its calls, and those of its sessions."),
     quiet("A running program keeps the values that it has read. The user, its grants and its other key stay."),
   ];
   async function change() {

@@ -23,6 +23,8 @@ const FIXES = {
   "rotation-lockout": ["Fix the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-failing": ["Fix the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-has-copies": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
+  "rotation-held": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
+  "old-login-works": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-overdue": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-login-differs": ["Fix the rotation", "conclave:DescribeRotation", "rotation"],
   "rotation-login-refused": ["Open the rotation", "conclave:DescribeRotation", "rotation"],

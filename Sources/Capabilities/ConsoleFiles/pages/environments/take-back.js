@@ -5,6 +5,7 @@
 // stays, so the rest of such a value becomes a new version.
 
 import { secrets, unless } from "../api/services.js";
+import { heldSecretsNotice } from "../rotation/holders.js";
 import { isReplica } from "../secrets/badges.js";
 import { needs } from "../secrets/needs.js";
 import { KEPT_LOGIN_TEXT, rollBack } from "../secrets/owned-login.js";
@@ -179,7 +180,8 @@ export async function takeBack(listed, seen, describe, isWhole) {
   const effect = old
     ? valueReview(line, state.secret, old)
     : h("p", name, operation === "DeleteSecret" ? deletion : " will be restored, with its last value.");
-  const content = [quiet(describe(line), ", ", time(line.at), "."), effect, laterNotice(line, describe)];
+  const held = operation === "DeleteSecret" && (await heldSecretsNotice([seen]));
+  const content = [quiet(describe(line), ", ", time(line.at), "."), effect, held, laterNotice(line, describe)];
   const [title, tone, done] =
     operation === "DeleteSecret"
       ? ["Delete this secret?", "bad", "The secret is deleted."]

@@ -6,6 +6,7 @@ import { maySeeActivity, subjectTabs } from "../navigation.js";
 import { accessOffer } from "../requests/request-form.js";
 import { tagChips } from "../secrets/list-rows.js";
 import { tagsCard } from "../secrets/tags.js";
+import { heldParameterNotice } from "../rotation/holders.js";
 import { ask, button, copy } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { folderLinks } from "../ui/folders.js";
@@ -109,10 +110,10 @@ async function tagsTab(parameter) {
   return tagsCard(parameter.Tags ?? (await call("ListTagsForResource")).TagList, changes);
 }
 
-function remove({ Name }) {
+async function remove({ Name }) {
   ask({
     title: `Delete ${Name}?`,
-    content: h("p", "This deletes all its versions at once. Unlike a secret, a parameter cannot be restored."),
+    content: [h("p", "This deletes all its versions at once. Unlike a secret, a parameter cannot be restored."), await heldParameterNotice(Name)],
     label: "Delete for good",
     tone: "bad",
     change: () => ssm("DeleteParameter", { Name }),

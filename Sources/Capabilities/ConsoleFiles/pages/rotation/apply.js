@@ -3,11 +3,12 @@
 import { forgetRights, missingRight } from "../api/rights.js";
 import { conclave, secrets } from "../api/services.js";
 import { createFunction, creationNeeds, deleteFunction, findFunction, functionName } from "./lambda.js";
-import { endsCopies } from "./plan.js";
+import { lockoutCause } from "./plan.js";
 import { arnOf } from "./role.js";
 import { rotate } from "./schedule-editor.js";
 
 /**
+ * @import { Plan } from "./plan.js"
  * @typedef {{ ARN: string, RotationLambdaARN?: string }} Secret
  * @typedef {{ FunctionName: string, FunctionArn: string }} LambdaFunction
  *
@@ -25,6 +26,7 @@ import { rotate } from "./schedule-editor.js";
  * @property {LambdaFunction} existing The function to use, unless there is one to register.
  * @property {string} [replaced] The name of a function to delete after the switch.
  * @property {object} [binding] The planned login, to bind together with the function.
+ * @property {boolean} [isForced] Lets the rotation lock out holders and copies.
  * @property {boolean} checks Whether `verify` checks the login.
  * @property {(fn: LambdaFunction) => Promise<void>} verify Throws to prevent the switch.
  * @property {{ RotateImmediately?: boolean }} rules Members of the RotateSecret request.
@@ -35,46 +37,54 @@ const UNCERTAIN = ["NoAnswer", "InternalServiceError"];
 
 /**
  * Returns the plan of a rotation with the given function. A caller who may not read the value only learns how many
- * copies it has.
+ * copies and holders it has.
  * @param {Secret} secret
  * @param {string | undefined} FunctionName
- * @param {boolean} [Force] Records in the audit trail which copies the rotation ends.
- * @returns {Promise<import("./plan.js").Plan | undefined>}
+ * @param {{ Force?: boolean, EndPrevious?: boolean }} [members] `Force` records in the audit trail what is locked out.
+ * @returns {Promise<Plan | undefined>}
  */
-export async function planWith({ ARN }, FunctionName, Force) {
+export async function planWith({ ARN }, FunctionName, members) {
   if (!FunctionName) return undefined;
   if (!(await missingRight(["secretsmanager:GetSecretValue", ARN]))) {
     try {
-      return await conclave("PlanRotation", { SecretId: ARN, FunctionName, Force });
+      return await conclave("PlanRotation", { SecretId: ARN, FunctionName, ...members });
     } catch (/** @type {any} */ error) {
       // The value's KMS key can be closed to the caller.
       if (!["AccessDenied", "DecryptionFailure"].includes(error.code)) throw error;
     }
   }
-  if (await missingRight(["conclave:DescribeRotation", ARN])) return undefined;
-  const { CopyCount } = await conclave("DescribeRotation", { SecretId: ARN, CountCopies: true });
-  return { Status: "unchanged", UnreadableCopies: CopyCount };
+  if (await missingRight(["conclave:DescribeRotation", ARN])) {
+    const { HolderCount } = await secrets("DescribeSecret", { SecretId: ARN, ListHolders: true });
+    return { Status: "unchanged", hasUncheckedHolders: HolderCount > 0 };
+  }
+  const rotation = await conclave("DescribeRotation", { SecretId: ARN, ListDependants: true, ...members });
+  return { ...rotation, Status: "unchanged", Login: undefined, UnreadableCopies: rotation.CopyCount };
+}
+
+/** @type {(plan: Plan | undefined, advice: string) => void} */
+export function refuseLockout(plan, advice) {
+  const cause = lockoutCause(plan);
+  if (cause) throw new Error(`Nothing was rotated, since ${cause}. ${advice}`);
 }
 
 /**
- * Calls RotateSecret, unless that would now rotate an unconfirmed login or end a copy of the login.
+ * Calls RotateSecret, unless that would now rotate an unconfirmed login, or lock out a holder or a copy of the login.
  * @param {Secret} secret
  * @param {{ RotationLambdaARN?: string, RotateImmediately?: boolean }} members
- * @param {boolean} [isForced] Lets copies end.
+ * @param {boolean} [Force] Allows the lockout.
+ * @param {(plan?: Plan) => void} [show] Shows the plan, in a dialog that offers to force the rotation.
  */
-export async function rotateAsPlanned(secret, members, isForced) {
+export async function rotateAsPlanned(secret, members, Force, show) {
   const fn = members.RotationLambdaARN ?? secret.RotationLambdaARN;
-  const plan = members.RotateImmediately === false ? undefined : await planWith(secret, fn, isForced);
+  const plan = members.RotateImmediately === false ? undefined : await planWith(secret, fn, { Force });
   if (plan?.Login && plan.Status !== "unchanged") {
     throw new Error(
       `Nothing was rotated. ${plan.Refusal?.Message ?? "The login has changed."} Open the set-up to see the plan.`,
     );
   }
-  if (endsCopies(plan) && !isForced) {
-    throw new Error(
-      "Nothing was rotated, since copies of the login would stop working. Save without rotating; Rotate now then names them.",
-    );
-  }
+  show?.(plan);
+  const advice = show ? "Follow the advice above." : "Save without rotating; Rotate now then shows your choices.";
+  if (!Force) refuseLockout(plan, advice);
   await rotate(secret.ARN, members);
 }
 
@@ -119,7 +129,7 @@ async function removeUnused({ ARN }, name) {
  * @param {Setup} setup
  */
 export async function applySetup(secret, setup) {
-  const { creation, existing, replaced, binding, checks, verify, rules } = setup;
+  const { creation, existing, replaced, binding, checks, verify, rules, isForced } = setup;
   await refuseWithoutRights(secret, setup);
   const fn = creation ? await createFunction(creation) : existing;
   let isSent = false;
@@ -131,7 +141,7 @@ export async function applySetup(secret, setup) {
       secret.RotationLambdaARN = fn.FunctionArn;
     }
     const members = { RotationLambdaARN: fn.FunctionArn, ...rules };
-    await (checks || creation ? rotate(secret.ARN, members) : rotateAsPlanned(secret, members));
+    await (checks || creation ? rotate(secret.ARN, members) : rotateAsPlanned(secret, members, isForced));
   } catch (/** @type {any} */ error) {
     const mayBeInUse = isSent && UNCERTAIN.includes(error.code);
     if (creation && !mayBeInUse) error.warning = await removeUnused(secret, fn.FunctionName);

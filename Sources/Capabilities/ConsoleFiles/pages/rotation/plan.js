@@ -3,6 +3,7 @@
 import { fill, h, notice } from "../ui/dom.js";
 import { checkbox, checkField, field, input, select } from "../ui/forms.js";
 import { facts } from "../ui/layout.js";
+import { holderNames, lineList } from "./holders.js";
 import { secretField } from "./secret-field.js";
 
 /**
@@ -28,6 +29,13 @@ import { secretField } from "./secret-field.js";
  * @property {number} [UnreadableCopies]
  * @property {string[]} [Copies]
  * @property {string[]} [PossibleCopies]
+ * @property {import("./holders.js").Holder[]} [Holders]
+ * @property {number} [HolderCount]
+ * @property {number} [BlockingHolderCount] How many processes the next rotation would lock out.
+ * @property {boolean} [HoldersMoving] Whether all of those are restarting.
+ * @property {boolean} [HoldersComplete]
+ * @property {boolean} [hasUncheckedHolders] Set by the console, if the caller may not see which login they hold.
+ * @property {string} [Ends] The login that the next rotation ends: "current" or "previous".
  * @property {string[]} [Notes]
  * @property {{ Kind: string, Variables: Record<string, string> }} [Function]
  */
@@ -71,7 +79,35 @@ function essence({ Status, Login, Binding, FormerLogin, Copies, UnreadableCopies
 export const isSamePlan = (one, other) => Boolean(one && other && essence(one) === essence(other));
 
 /** @param {Plan} [plan] */
-export const endsCopies = (plan) => Boolean(plan?.Copies?.length || plan?.UnreadableCopies);
+const endsCopies = (plan) => Boolean(plan?.Copies?.length || plan?.UnreadableCopies);
+
+/** @param {Plan} [plan] */
+const hasUnknownHolders = (plan) => plan?.hasUncheckedHolders || plan?.HoldersComplete === false;
+
+/** @param {Plan} plan */
+function blockers({ Holders = [], BlockingHolderCount }) {
+  const blocking = Holders.filter(({ Blocks }) => Blocks);
+  return holderNames(blocking, BlockingHolderCount);
+}
+
+/** @type {(plan?: Plan) => string | undefined} Returns why a rotation must not start now unless it is forced. */
+export function lockoutCause(plan) {
+  if (plan?.BlockingHolderCount) return `this would lock out ${blockers(plan).join(", ")}`;
+  if (endsCopies(plan)) return "copies of the login would stop working";
+  return hasUnknownHolders(plan) ? "it is not known which programs this would lock out" : undefined;
+}
+
+/** Creates the console's `--force`: a checkbox that appears only while a plan calls for it. */
+export function forceChoice() {
+  const box = /** @type {HTMLInputElement} */ (checkbox({}));
+  const element = h("div", { hidden: true }, checkField("Rotate at once, even if that locks applications out", box));
+  /** @param {Plan} [plan] */
+  function showFor(plan) {
+    element.hidden = Boolean(plan?.Refusal) || !lockoutCause(plan);
+    box.checked &&= !element.hidden;
+  }
+  return { element, showFor, isChosen: () => box.checked };
+}
 
 /** @param {Login} login */
 function formerLoginNotice({ User, Server, Tls, Administrator }) {
@@ -102,7 +138,7 @@ function outageNotice({ LoginsCanFail }) {
   const [tone, title, text, lockout] = LoginsCanFail
     ? ["warn", "Logins can fail during a rotation.", "The old password stops working at once.", "a rotation"]
     : ["", "The old password works until the next rotation.", "", "the second rotation"];
-  const restart = ` A program that reads the secret only once is locked out by ${lockout}. Start it with `;
+  const restart = ` A rotation waits for programs under conclave run. Any other that reads the secret only once is locked out by ${lockout}. Start it with `;
   return notice(tone, title, h("p", text, restart, h("code", "conclave run --restart"), "."));
 }
 
@@ -115,13 +151,39 @@ function copiesNotice({ Refusal, Copies = [], UnreadableCopies }) {
 }
 
 /** @param {Plan} plan */
+function holdersNotice(plan) {
+  const { Holders, HolderCount, BlockingHolderCount, HoldersMoving, Ends } = plan;
+  if (BlockingHolderCount) {
+    const remedy =
+      Ends === "current"
+        ? "Stop them, or name an administrator in the set-up, so that two users take turns."
+        : "Restart them, so that they get the current login.";
+    const advice = h("p", HoldersMoving ? "They are restarting. Try again in a moment." : remedy);
+    return notice("warn", "A rotation now would lock out these programs.", lineList(blockers(plan)), advice);
+  }
+  if (hasUnknownHolders(plan)) {
+    const cause = plan.hasUncheckedHolders
+      ? "Programs hold the secret. To see which login they have, you need the right conclave:DescribeRotation."
+      : "A node has just restarted or does not answer, so not all holders are known. Try again in a minute.";
+    return notice("warn", "A rotation now could lock out programs.", h("p", cause));
+  }
+  const names = holderNames(Holders, HolderCount);
+  return names.length > 0 && notice("", "These programs hold the login.", lineList(names));
+}
+
+/** @type {(plan: Plan) => unknown[]} Renders what uses the login. */
+export function lockoutView(plan) {
+  return [(endsCopies(plan) || plan.Refusal?.Code === "copies") && copiesNotice(plan), holdersNotice(plan)];
+}
+
+/** @param {Plan} plan */
 export function planView(plan) {
   const { Status, Refusal, Login, FormerLogin, PossibleCopies = [], Notes = [] } = plan;
   const title =
     Refusal?.Code !== "copies" && Refusal && (REFUSAL_TITLES[Refusal.Code] ?? "The plan needs your answer.");
   return [
     title && notice("warn", title, h("p", Refusal.Message), Refusal.Code === "form" && h("p", MAPPING_ADVICE)),
-    (endsCopies(plan) || Refusal?.Code === "copies") && copiesNotice(plan),
+    lockoutView(plan),
     FormerLogin && formerLoginNotice(FormerLogin),
     Login && [loginFacts(Login), !Refusal && outageNotice(Login)],
     Status === "unchanged" && !Login && h("p", "The secret gets its new values in the same way as before."),

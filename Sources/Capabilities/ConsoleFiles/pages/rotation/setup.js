@@ -4,15 +4,15 @@ import { parseARN } from "../api/arn.js";
 import { conclave, secrets } from "../api/services.js";
 import { session } from "../api/session.js";
 import { isReplica, withState } from "../secrets/badges.js";
-import { ask, button, changed, openDialog, say } from "../ui/actions.js";
+import { button, changed, openDialog, say } from "../ui/actions.js";
 import { fill, h, notice } from "../ui/dom.js";
 import { form, submitButton } from "../ui/forms.js";
 import { address, fold } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
-import { applySetup, planWith, rotateAsPlanned } from "./apply.js";
+import { applySetup, refuseLockout } from "./apply.js";
 import { checkLogin } from "./check.js";
 import { functionForm } from "./function-form.js";
-import { endsCopies, isSamePlan, planQuestions, planView } from "./plan.js";
+import { forceChoice, isSamePlan, planQuestions, planView } from "./plan.js";
 import { arnOf } from "./role.js";
 import { knownRunners, runnerNotice } from "./runners.js";
 import { scheduleEditor } from "./schedule-editor.js";
@@ -30,17 +30,6 @@ export function showRotation(secret, message) {
 export function chooseSecret() {
   const name = secretField("Secret", "Type any part of its name.", { required: true });
   openDialog("Which secret?", (close) => form(name.element, [submitButton("Next"), button("Cancel", close)], () => openSetup(name.read()).then(close)));
-}
-
-/** Asks before a manual rotation. A login that has changed needs the set-up, and copies that would end are named. */
-export async function rotateNow(secret) {
-  const plan = await planWith(secret, secret.RotationLambdaARN);
-  if (plan?.Login && plan.Status !== "unchanged") return openSetup(secret.ARN);
-  const isForced = endsCopies(plan);
-  const question = isForced
-    ? { content: [planView(plan), h("p", "Rotate anyway only after a leak.")], label: "Rotate and end the copies", tone: "bad" }
-    : { content: h("p", "The secret gets a new value. Applications that keep the old one must read it again."), label: "Rotate" };
-  ask({ title: "Rotate now?", ...question, change: () => rotateAsPlanned(secret, {}, isForced), done: "The rotation has begun." });
 }
 
 async function rotatableSecret(SecretId) {
@@ -62,7 +51,7 @@ async function loadPlan(secret, request) {
 export async function openSetup(SecretId) {
   const secret = await rotatableSecret(SecretId);
   const [schedule, kinds, runners] = await Promise.all([scheduleEditor(secret, { rotatesNow: true, foldsDates: true }), functionForm(secret), knownRunners()]);
-  const questions = planQuestions();
+  const [questions, force] = [planQuestions(), forceChoice()];
   const [summary, outcome] = [h(".stack", { role: "status" }), h(".stack", { role: "status" })];
   const submitter = submitButton("Save");
   // The second click of a double click would accept a plan that the first has only just shown.
@@ -76,15 +65,16 @@ export async function openSetup(SecretId) {
 
   function draw() {
     planned.hidden = !kinds.usesPlan();
+    force.showFor(kinds.usesPlan() && schedule.read().RotateImmediately ? plan : undefined);
     const planLabel = plan?.Login && !plan.Refusal ? "Update the plan" : "Show the plan";
     fill(submitter, !canApply() ? planLabel : schedule.read().RotateImmediately ? "Save and rotate" : "Save");
   }
 
   /** Shows the plan for the present input, and returns whether it is the one that was on display. */
-  async function updatePlan() {
+  async function updatePlan(Force) {
     const [old, asked] = [plan, readRequest()];
     try {
-      plan = await loadPlan(secret, asked);
+      plan = await loadPlan(secret, { ...asked, Force });
       const isOtherKind = asked.FunctionName && !plan.Login && !plan.Refusal;
       fill(summary, !isOtherKind && planView(plan), plan.Login && runnerNotice(runners ?? (!plan.HasRunner && NO_RUNNERS), { name: plan.Function?.Name }));
       if (!isOtherKind) questions.showFor(plan);
@@ -98,8 +88,9 @@ export async function openSetup(SecretId) {
   }
 
   async function confirmPlan() {
-    if (!kinds.usesPlan() || (await updatePlan())) return;
-    throw new Error("The plan has changed, so nothing was rotated. Read it, and save again.");
+    if (!kinds.usesPlan()) return;
+    if (!(await updatePlan(force.isChosen()))) throw new Error("The plan has changed, so nothing was rotated. Read it, and save again.");
+    if (schedule.read().RotateImmediately && !force.isChosen()) refuseLockout(plan, "Follow the advice above, or save without rotating.");
   }
 
   async function apply() {
@@ -110,7 +101,7 @@ export async function openSetup(SecretId) {
       if (setup.checks) await checkLogin(secret, fn, setup.binding, outcome, () => dialog.open).then(confirmPlan);
       if (!dialog.open) throw new Error("The set-up was cancelled.");
     }
-    const warning = await applySetup(secret, { ...setup, rules, verify });
+    const warning = await applySetup(secret, { ...setup, rules, verify, isForced: force.isChosen() });
     dialog.close();
     showRotation(secret, `${rules.RotateImmediately ? "The rotation has begun." : "Rotation is on."} ${warning}`.trim());
   }
@@ -142,6 +133,7 @@ export async function openSetup(SecretId) {
     secret.RotationState === "paused" && notice("", "A rotation is paused midway.", h("p", "It continues as soon as you save.")),
     hasLogin ? [planned, fold("Rotate in another way", kinds.element)] : [whyNoPlan, kinds.element, planned],
     schedule.element,
+    force.element,
     fold("More settings", kinds.settings),
   ];
   const fields = h("fieldset.stack", { oninput: draw }, content);

@@ -3,6 +3,7 @@
 import { mayUseAny } from "../api/rights.js";
 import { ifAllowed, secrets } from "../api/services.js";
 import { session } from "../api/session.js";
+import { heldSecretsNotice } from "../rotation/holders.js";
 import { ask, button } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { checkbox, checkField, field, input } from "../ui/forms.js";
@@ -184,7 +185,7 @@ export function remainingUserNotice(all) {
   return all.some((secret) => secret.RotationLambdaARN) && h("p", text);
 }
 
-function remove(all, settle) {
+async function remove(all, settle) {
   const period = waitingPeriod("them");
   function prepare() {
     const RecoveryWindowInDays = period.read();
@@ -192,7 +193,7 @@ function remove(all, settle) {
   }
   askForAll(all, settle, {
     verb: "Delete",
-    content: [h("p", "Applications cannot read them from now on."), remainingUserNotice(all), period.element],
+    content: [h("p", "Applications cannot read them from now on."), await heldSecretsNotice(all), remainingUserNotice(all), period.element],
     label: "Schedule deletion",
     tone: "bad",
     prepare,

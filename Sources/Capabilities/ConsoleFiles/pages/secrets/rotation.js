@@ -4,13 +4,15 @@ import { parseARN } from "../api/arn.js";
 import { missingRight } from "../api/rights.js";
 import { conclave, secrets } from "../api/services.js";
 import { session } from "../api/session.js";
-import { rotateAsPlanned } from "../rotation/apply.js";
+import { planWith, refuseLockout, rotateAsPlanned } from "../rotation/apply.js";
 import { checkNeeds, errorText, resultNotice, startCheck } from "../rotation/check.js";
+import { holdersCard } from "../rotation/holders.js";
 import { functionName } from "../rotation/lambda.js";
+import { isOwed, rotateNow, waitNotices } from "../rotation/rotate-now.js";
 import { knownRunners, runnerNotice } from "../rotation/runners.js";
 import { rotate, scheduleEditor } from "../rotation/schedule-editor.js";
 import { inWords } from "../rotation/schedule.js";
-import { openSetup, rotateNow } from "../rotation/setup.js";
+import { openSetup } from "../rotation/setup.js";
 import { asRotation, clusterPauseNotice, stateBadge } from "../rotation/state.js";
 import { ask, button, changeButton } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
@@ -35,10 +37,11 @@ const EVENTS = {
 const isLoginInDoubt = ({ LockedOut, Login, LoginCheck, LoginDiffers }) => LockedOut || Login || LoginCheck || LoginDiffers;
 
 export async function rotationTab(secret) {
-  const draw = (rotation) => [notices(secret, rotation), settingsCard(secret, rotation), rotation.Events.length > 0 && logCard(rotation)];
+  const draw = (rotation) => [notices(secret, rotation), settingsCard(secret, rotation), holdersCard(rotation), rotation.Events.length > 0 && logCard(rotation)];
   if (await missingRight(["conclave:DescribeRotation", secret.ARN])) return summaryCard(secret);
   const withoutLog = async (error) => [await summaryCard(secret), card("Log of steps", [], problem(error))];
-  const goesOn = (rotation) => rotation.isChecking || isLoginInDoubt(rotation) || (rotation.State !== "paused" && rotation.VersionId) || missingRunner(rotation);
+  const isWaiting = (rotation) => isOwed(rotation.EndPrevious) || rotation.WaitsFor || rotation.BlockingHolderCount;
+  const goesOn = (rotation) => isWaiting(rotation) || rotation.isChecking || isLoginInDoubt(rotation) || (rotation.State !== "paused" && rotation.VersionId) || missingRunner(rotation);
   return live(() => load(secret), draw, goesOn).catch(withoutLog);
 }
 
@@ -49,7 +52,7 @@ function summaryCard(secret) {
 }
 
 async function load(secret) {
-  const rotation = await conclave("DescribeRotation", { SecretId: secret.ARN });
+  const rotation = await conclave("DescribeRotation", { SecretId: secret.ARN, ListDependants: true });
   // The API reports a check with the same states as a rotation, unless the check runs alongside a rotation.
   const isOnlyCheck = !rotation.Checking && rotation.Events.at(-1)?.Kind === "testStarted";
   const isOn = Boolean(rotation.RotationEnabled && rotation.RotationLambdaARN);
@@ -79,6 +82,13 @@ function boundLogin(login) {
   return [`${login.User} at ${login.Server}`, h("small", details.filter(Boolean).join(", "))];
 }
 
+function previousLogin({ PreviousLoginWorks, LastRotatedDate, EndPrevious }) {
+  if (!LastRotatedDate || isOwed(EndPrevious)) return undefined;
+  const ended = EndPrevious?.OldLogin === "ended" && h("small", "The old login of the request on ", time(EndPrevious.RequestDate), " has ended.");
+  if (PreviousLoginWorks === false) return "No longer works";
+  return [PreviousLoginWorks ? "Still works" : "May still work", ended, h("small", "If it has leaked, Rotate now can end it.")];
+}
+
 function settingsCard(secret, rotation) {
   if (rotation.Owner) return card("Rotation", [], h("p", "This URL rotates with ", rotationLink(rotation.Owner), ", which has the same database login."));
   const { RotationLambdaARN: functionARN, RotationRules: rules } = rotation;
@@ -95,7 +105,7 @@ function settingsCard(secret, rotation) {
   }
   // The API rejects these actions while a rotation is in progress.
   const actions = !rotation.VersionId && [
-    button("Rotate now", () => rotateNow({ ...secret, RotationLambdaARN: functionARN }), { tone: "primary", needs }),
+    button("Rotate now", () => rotateNow({ ...secret, RotationLambdaARN: functionARN }, rotation.EndPrevious), { tone: "primary", needs }),
     checkButton(secret, rotation),
     button("Edit schedule", () => editSchedule(secret, rotation), { needs }),
     toSetup("Change set-up"),
@@ -106,6 +116,7 @@ function settingsCard(secret, rotation) {
     State: stateBadge(rotation),
     Schedule: [inWords(rules), rules?.Duration && h("small", `within ${count(parseInt(rules.Duration), "hour")}`)],
     "Last rotated": moment(rotation.LastRotatedDate) ?? "Never",
+    "Previous login": previousLogin(rotation),
     "Bound to": rotation.Bound && boundLogin(rotation.BoundLogin),
     "Login last worked": moment(rotation.LastLoginDate),
     "Next rotation": !rotation.VersionId && secret.isEditable && moment(rotation.NextTryDate),
@@ -160,7 +171,8 @@ function notices(secret, rotation) {
   const isOutdated = isLoginInDoubt(rotation) || secret.LastChangedDate > last?.Date;
   const hasResult = rotation.State !== "replica" && (last?.Kind === "testFailed" || (last?.Kind === "testSucceeded" && !isOutdated));
   const check = rotation.isChecking ? notice("", "A check of the login is under way.") : hasResult && resultNotice(last);
-  return [clusterPauseNotice(rotation), loginNotice(secret, rotation), progress(secret, rotation), notesNotice(rotation), check, missingRunner(rotation)];
+  const waits = waitNotices({ ...secret, RotationLambdaARN: rotation.RotationLambdaARN }, rotation, rotateNeeds(secret, rotation));
+  return [clusterPauseNotice(rotation), loginNotice(secret, rotation), waits, progress(secret, rotation), notesNotice(rotation), check, missingRunner(rotation)];
 }
 
 /** Renders what the steps of the last successful rotation have reported. */
@@ -206,10 +218,12 @@ function controls(secret, rotation, isSet) {
     const content = h("p", `This turns rotation off and ends the retries, until you resume. ${risk}.`);
     ask({ title: "Pause this rotation?", content, label: "Pause", change: () => stop(secret), done: "The rotation is paused." });
   };
-  const retry = () => conclave("RetryRotation", { SecretId });
+  // Once there is a pending password, finishing the rotation may be what repairs a lockout.
+  const gate = async () => rotation.Step === "createSecret" && refuseLockout(await planWith(secret, rotation.RotationLambdaARN), "Try again later, or abandon it and use Rotate now.");
+  const retry = () => gate().then(() => conclave("RetryRotation", { SecretId }));
   const isPaused = rotation.State === "paused";
   return [
-    isPaused && changeButton("Resume", () => rotate(SecretId), "The rotation continues.", { tone: "primary", needs: rotateNeeds(secret, rotation) }),
+    isPaused && changeButton("Resume", () => gate().then(() => rotate(SecretId)), "The rotation continues.", { tone: "primary", needs: rotateNeeds(secret, rotation) }),
     !isPaused && rotation.Failures > 0 && changeButton("Retry now", retry, "The retry has begun.", { needs: ["conclave:RetryRotation", SecretId] }),
     (isPaused || rotation.Failures > 0) && checkButton(secret, rotation),
     !isPaused && button("Pause", pause, { needs: stopNeeds(secret) }),

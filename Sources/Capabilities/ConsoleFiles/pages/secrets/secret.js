@@ -6,6 +6,7 @@ import { load } from "../frame.js";
 import { DEFAULT_KEY, keyChooser } from "../keys/keys.js";
 import { maySeeActivity, subjectTabs } from "../navigation.js";
 import { accessOffer } from "../requests/request-form.js";
+import { heldSecretsNotice, holdersCard } from "../rotation/holders.js";
 import { ask, button, changeButton, copy } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { folderLinks } from "../ui/folders.js";
@@ -57,7 +58,7 @@ export async function secretPage(parts) {
   const id = parts.join("/");
   let secret;
   try {
-    secret = await secrets("DescribeSecret", { SecretId: id });
+    secret = await secrets("DescribeSecret", { SecretId: id, ListHolders: current === "overview" });
   } catch (error) {
     if (error.code !== "AccessDenied") throw error;
     // Show the page anyway: many policies allow only reading the value, and the account root can always fix a policy
@@ -95,7 +96,7 @@ function standing(secret) {
 
 function overview(secret, ...aside) {
   const usage = usageCard(secret);
-  return h(".secret-overview", h(".stack", valueCard(secret, usage.onShape), usage.element), h(".stack", aside));
+  return h(".secret-overview", h(".stack", valueCard(secret, usage.onShape), holdersCard(secret), usage.element), h(".stack", aside));
 }
 
 async function detailsCard(secret) {
@@ -138,12 +139,12 @@ function deletionCard(secret) {
   return h(".if-allowed", card("Deletion", [], quiet("You can restore a deleted secret for up to 30 days."), remover));
 }
 
-function remove(secret) {
+async function remove(secret) {
   if (secret.ReplicationStatus) throw new Error("This secret has replicas. Remove them under Replication first.");
   const period = waitingPeriod("it");
   ask({
     title: `Delete ${secret.Name}?`,
-    content: [h("p", "Applications cannot read it from now on."), remainingUserNotice([secret]), period.element],
+    content: [h("p", "Applications cannot read it from now on."), await heldSecretsNotice([secret]), remainingUserNotice([secret]), period.element],
     label: "Schedule deletion",
     tone: "bad",
     change: () => secrets("DeleteSecret", { SecretId: secret.ARN, RecoveryWindowInDays: period.read() }),

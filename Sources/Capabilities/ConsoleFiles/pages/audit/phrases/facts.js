@@ -38,6 +38,7 @@ export function factsOf(record) {
     changesCurrent: versionStage === "AWSCURRENT" && to && to !== from,
     removesLabel: from && !to,
     rotatesLater: given.rotateImmediately === false,
+    forcesEnding: given.endPrevious && given.force,
     isUnchanged: outcome === "ok" && given.changed === "false",
     replacesGrant: given.right && given.removePolicyName,
     activates: given.status === "Active",
