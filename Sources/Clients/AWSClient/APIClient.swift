@@ -60,6 +60,8 @@ package struct APIClient: Sendable {
         failover.ordered(settings.endpoints(for: service)).first ?? settings.endpoint
     }
 
+    package func moveToNextEndpoint(for service: String) { failover.tryLast(currentEndpoint(for: service)) }
+
     /// Whether the next call of the service can reuse a connection.
     package func isConnected(to service: String) -> Bool { failover.isConnected(to: currentEndpoint(for: service)) }
 
@@ -84,9 +86,15 @@ package struct APIClient: Sendable {
         return client
     }
 
+    /// The credentials that the next call tries first.
+    package var cachedCredentials: AccessCredentials? {
+        get { cache.credentials.withLock { $0 } }
+        nonmutating set { cache.credentials.withLock { $0 = newValue } }
+    }
+
     /// Closes idle connections and forgets the credentials, for a caller whose next call may be days away.
     package func close() async {
-        cache.credentials.withLock { $0 = nil }
+        cachedCredentials = nil
         await failover.closeIdleConnections()
     }
 
@@ -106,7 +114,7 @@ package struct APIClient: Sendable {
         var fetcher = makeFetcher()
         fetcher.onSourceKey = { id in isSourceKey.withLock { $0 = $0 || id == accessKeyID } }
         let credentials = try? await fetcher.fetch()
-        cache.credentials.withLock { $0 = credentials }
+        cachedCredentials = credentials
         return credentials?.accessKeyID == accessKeyID || isSourceKey.withLock { $0 }
     }
 
@@ -202,14 +210,14 @@ package struct APIClient: Sendable {
             if replacement.accessKeyID != credentials.accessKeyID { onSessionReplaced(replacement) }
             return try await send(replacement)
         }
-        if let cached = cache.credentials.withLock({ $0 }),
+        if let cached = cachedCredentials,
             cached.isValid(at: WallClock.seconds + Self.renewalLeadSeconds),
             let response = try await sendUnlessRejected(cached)
         {
             return response
         }
         let credentials = try await fetchCredentials()
-        cache.credentials.withLock { $0 = credentials }
+        cachedCredentials = credentials
         return try await send(credentials)
     }
 }

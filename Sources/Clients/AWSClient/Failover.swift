@@ -48,6 +48,10 @@ package final class Failover: Sendable {
         return endpoints.filter { !failed.contains($0) } + failed.filter(endpoints.contains)
     }
 
+    func tryLast(_ endpoint: APIEndpoint) {
+        state.withLock { $0.failedEndpoints = $0.failedEndpoints.filter { $0 != endpoint } + [endpoint] }
+    }
+
     /// Whether the server has answered a request on a connection that is still open.
     func isConnected(to endpoint: APIEndpoint) -> Bool {
         removeUnusableConnections()
@@ -79,7 +83,7 @@ package final class Failover: Sendable {
                 return answer
             } catch {
                 guard error.isRetryable, !Task.isCancelled else { throw error }
-                state.withLock { $0.failedEndpoints = $0.failedEndpoints.filter { $0 != endpoint } + [endpoint] }
+                tryLast(endpoint)
                 failures.append(error)
                 throw error
             }

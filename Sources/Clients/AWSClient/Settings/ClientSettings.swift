@@ -162,10 +162,11 @@ package struct ClientSettings: Sendable {
                 || "_+=,.@-".unicodeScalars.contains(scalar))
     }
 
-    private static var defaultSessionName: String {
+    private static var defaultSessionName: String { (try? parseSessionName(hostName)) ?? "conclave-agent" }
+
+    package static var hostName: String {
         var name = [CChar](repeating: 0, count: 65)
         gethostname(&name, name.count - 1)
-        let text = String(decoding: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-        return (try? parseSessionName(text)) ?? "conclave-agent"
+        return String(decoding: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 }

@@ -116,7 +116,7 @@ package struct LoginSources: Equatable, Sendable {
     /// What the keys of the login's variables begin with, such as `db`.
     private var prefix: String? { names[.password].flatMap(Self.prefix) }
 
-    private static func prefix(ofPassword name: String) -> String? {
+    static func prefix(ofPassword name: String) -> String? {
         let key = NamedValues.key(of: name)
         return Part.password.suffixes.first(where: key.hasSuffix).map { String(key.dropLast($0.count)) }
     }
