@@ -174,7 +174,7 @@ let package = Package(
             module("Webhooks", on: ["HTTPClient", "Processes"], small),
             module("S3", on: ["AWSClient"], small),
             module("AccessRequestClient", on: ["AWSClient"], small),
-            module("SecretReader", on: ["AWSClient"], small),
+            module("SecretReader", on: ["RotationClient"], small),
             module("RotationClient", on: ["AWSClient", "ValueScanning"], small),
         ]),
 
@@ -224,7 +224,7 @@ let package = Package(
             module("Runner", on: ["AWSClient", "CSystemTrust", "LoopbackServer", "RotationClient", "Webhooks"], unoptimized),
             module("Import", on: ["SecretReader"], small),
             module("Login", on: ["AWSClient", "LoopbackServer"], small),
-            module("Launcher", on: ["SecretReader", "ValueScanning"]),
+            module("Launcher", on: ["SecretReader"]),
             module("Everyday", on: ["Agent", "Import", "RotationClient"], small),
             module("Dev", on: ["Operator", "Runner"], unoptimized),
             module("EntryPoint", on: ["Everyday", "Launcher"], small),

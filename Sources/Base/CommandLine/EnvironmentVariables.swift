@@ -22,13 +22,16 @@ package enum EnvironmentVariables {
     package static let profile = "CONCLAVE_PROFILE"
     /// Tells a nested `conclave run` which environment of which project file the outer one has set.
     package static let runEnvironment = "CONCLAVE_RUN_ENVIRONMENT"
+    /// Tells a nested `conclave run` which variables an outer one has set. It has digests of values, so it is named as
+    /// error reporters expect of a secret.
+    package static let runSecrets = "CONCLAVE_RUN_SECRETS"
     /// Turns the fallback profile off for the commands inside a `conclave run` that has not used it.
     package static let noFallbackProfile = "CONCLAVE_NO_FALLBACK_PROFILE"
     /// Known variables that are not settings of `serve`: those of other commands, and of the scripts in Cluster/ and
     /// Tests/.
     private static let nonSettingNames: Set<String> = [
         joinToken, secretAccessKey, kubernetes, "CONCLAVE_ACCESS_KEY_ID", "CONCLAVE_ACCOUNT", "CONCLAVE_BINARY",
-        idToken, appToken, appTokenFile, profile, runEnvironment, noFallbackProfile, "CONCLAVE_CHECK",
+        idToken, appToken, appTokenFile, profile, runEnvironment, runSecrets, noFallbackProfile, "CONCLAVE_CHECK",
         "CONCLAVE_ENDPOINTS", "CONCLAVE_EXPLORE", "CONCLAVE_LONG", "CONCLAVE_NODES", "CONCLAVE_PRODUCTS_ONLY",
         "CONCLAVE_PROMTOOL", "CONCLAVE_QUICK_BUILD",
         "CONCLAVE_REGION", "CONCLAVE_SECOND_ENDPOINT", "CONCLAVE_STATE_DIR", "CONCLAVE_TERRAFORM", "CONCLAVE_VENV",

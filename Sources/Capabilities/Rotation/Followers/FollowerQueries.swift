@@ -82,9 +82,9 @@ extension RotationQueries {
     }
 
     /// Returns nil if the secret is deleted, has no value, or its key is not usable.
-    func currentValue(of record: SecretRecord) throws -> SecretBytes? {
+    func currentValue(of record: SecretRecord, or version: VersionSelector = VersionSelector()) throws -> SecretBytes? {
         let address = SecretAddress(key: record.key, suffix: record.suffix)
-        guard case .success(let stored) = try store.secrets.value(at: address, VersionSelector()) else { return nil }
+        guard case .success(let stored) = try store.secrets.value(at: address, version) else { return nil }
         do {
             return try store.secrets.valueCipher.plaintext(of: stored, under: try store.kms.material(of: stored.value))
         } catch is KeyFailure { return nil }

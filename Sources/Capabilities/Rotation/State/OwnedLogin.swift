@@ -29,11 +29,11 @@ package struct OwnedLogin: Sendable {
 /// These queries open their own transactions, and may decrypt, so they are not for `apply`.
 extension RotationQueries {
     /// For a secret that has no part in a login, this costs one look-up of a row, and two in memory.
-    package func ownedLogin(in record: SecretRecord) throws -> OwnedLogin? {
+    package func ownedLogin(in record: SecretRecord, orSibling: Bool = true) throws -> OwnedLogin? {
         if let owner = try owner(ofFollower: record) {
             return OwnedLogin(role: .follower, owner: owner.record, rotation: owner.rotation, shape: owner.shape)
         }
-        return try login(rotatedIn: record) ?? login(withSibling: record)
+        return try login(rotatedIn: record) ?? (orSibling ? login(withSibling: record) : nil)
     }
 
     private func login(rotatedIn record: SecretRecord) throws -> OwnedLogin? {

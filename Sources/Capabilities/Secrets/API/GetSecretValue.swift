@@ -18,6 +18,9 @@ package enum GetSecretValue: ReadOperation, SecretIDOperation {
         let selector: VersionSelector
         /// Conclave's own member, which asks for `CanBatch` in the response.
         let checksBatch: Bool
+        /// Conclave's own members, which ask for `RotatingLogin` in the response.
+        let checksLogin: Bool
+        let passwordDigest: String?
 
         package init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
@@ -25,6 +28,10 @@ package enum GetSecretValue: ReadOperation, SecretIDOperation {
                 id: members.optional("VersionId", Shapes.versionID).map { VersionID($0) },
                 label: members.optional("VersionStage", Shapes.versionStage).map { StagingLabel($0) })
             checksBatch = members.flag("CheckBatch")
+            checksLogin = members.flag("CheckLogin")
+            var digest = StringShape(64...64)
+            digest.isSensitive = true
+            passwordDigest = members.optional("PasswordDigest", digest)
         }
     }
 
@@ -38,6 +45,12 @@ package enum GetSecretValue: ReadOperation, SecretIDOperation {
         -> ByteBuffer
     {
         let canBatch = input.checksBatch && call.canBatchSecrets(permissions)
+        if input.checksLogin {
+            let value = try call.value(ofSecret: input.secretID, input.selector, permissions)
+            var output = try SecretValueOutput(describing: value, passwordDigest: input.passwordDigest, call)
+            output.canBatch = canBatch
+            return output.encoded
+        }
         return try call.readValue(call.secret, id: input.secretID, input.selector, permissions) {
             stored, value, material in
             let name = stored.arn.name.rawValue
@@ -105,6 +118,8 @@ package struct SecretValueOutput: OutputStructure {
     package let labels: [StagingLabel]
     /// When the version was created, not the secret.
     package let createdAt: Timestamp
+    var login: ClosureOutput?
+    var canBatch = false
 
     package func write(to json: inout JSONWriter) {
         json.beginValue(arn: arn, name: name, versionID: versionID, kind)
@@ -113,6 +128,8 @@ package struct SecretValueOutput: OutputStructure {
         case .binary: json.base64(value)
         }
         json.endValue(labels: labels, createdAt: createdAt)
+        if let login { json.object("RotatingLogin", login.write) }
+        if canBatch { json.member("CanBatch", true) }
     }
 
     package var capacityHint: Int { answerByteCountHint(name: name, valueByteCount: value.count) }

@@ -1,27 +1,42 @@
 package import API
 internal import Access
 package import LMDB
-internal import Policies
+package import Policies
 internal import State
 
 extension Call {
     /// Completes the scan with the secrets that the caller may describe.
-    package func searchSecrets(_ scan: NameScan<SecretNameIndex>, of folder: String?) throws(APIError) -> Reply<
-        NameScan<SecretNameIndex>
-    > {
-        let action = Action("secretsmanager:DescribeSecret")
-        return try search(scan, of: folder) { scan, permissions throws(APIError) in
+    ///
+    /// - Parameter orRead: Whether the right to read the current value suffices too.
+    package func searchSecrets(_ scan: NameScan<SecretNameIndex>, of folder: String?, orRead: Bool = false)
+        throws(APIError) -> Reply<NameScan<SecretNameIndex>>
+    {
+        try search(scan, of: folder) { scan, permissions throws(APIError) in
+            let actions = [Action.describeSecret] + (orRead ? [.getSecretValue] : [])
             let allowedPrefixes =
-                permissions.caller.kind == .root ? [[]] : permissions.policies.allowedResourcePrefixes(of: action)
+                permissions.caller.kind == .root
+                ? [[]] : Set(actions.flatMap(permissions.policies.allowedResourcePrefixes))
             try store.runQuery { store in
                 try scan.step(within: allowedPrefixes, of: store) { record, txn in
-                    let resource = try SecretNameIndex.resource(of: record, self, txn).resource
-                    return try AccessCheck(self, permissions, on: resource) { _ in nil }.isAllowed(action)
+                    try actions.contains { try allows($0, on: record, permissions, txn) }
                 }
             }
             return scan.isDone ? scan : nil
         }
     }
+
+    package func allows(
+        _ action: Action, on record: SecretRecord, _ permissions: CallerPermissions, _ txn: borrowing ReadTransaction
+    ) throws -> Bool {
+        // The clients' reads name the stage, and a policy may test it.
+        let selector = action == .getSecretValue ? VersionSelector(label: .current) : VersionSelector()
+        let resource = try SecretNameIndex.resource(of: record, self, txn).resource
+        return try AccessCheck(self, permissions, on: resource, selector.conditions).isAllowed(action)
+    }
+}
+
+extension Action {
+    package static let describeSecret = Action("secretsmanager:DescribeSecret")
 }
 
 extension SecretNameIndex {

@@ -54,7 +54,7 @@ extension BatchGetSecretValue {
             // The clients' single reads name the stage too, and a policy may test it.
             try call.services.authorizer.value(ofSecret: id, VersionSelector(label: .current), call)
         }.map { result in
-            let value = try? SecretValueOutput(result.get())
+            let value = try? SecretValueOutput(describing: result.get(), call)
             return OptionalBatch(
                 values: batch.values + [value], capacityHint: batch.capacityHint + (value?.capacityHint ?? 0))
         }

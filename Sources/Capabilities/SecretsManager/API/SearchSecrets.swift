@@ -2,6 +2,7 @@ package import API
 package import AuditRecords
 internal import Identities
 internal import JSON
+internal import LMDB
 package import NIOCore
 internal import Policies
 internal import Rotation
@@ -21,7 +22,7 @@ extension Service {
 }
 
 /// Finds secrets by any part of their names. It needs no permission of its own, and returns only the secrets that the
-/// caller may describe.
+/// caller may describe. `IncludeReadable` adds the names of those that the caller may only read.
 package enum SearchSecrets: Operation {
     package static let name = "SearchSecrets"
     package static let cost = CostClass.query
@@ -41,6 +42,7 @@ package enum SearchSecrets: Operation {
         let includesCounts: Bool
         let checksBatch: Bool
         let includesValueDates: Bool
+        let includesReadable: Bool
         let maxResults: Int64
         let nextToken: String?
 
@@ -56,6 +58,7 @@ package enum SearchSecrets: Operation {
             includesCounts = members.flag("Counts")
             checksBatch = members.flag("CheckBatch")
             includesValueDates = members.flag("ValueDates")
+            includesReadable = members.flag("IncludeReadable")
             maxResults = members.optional("MaxResults", Shapes.maxResults) ?? ListSecrets.pageDefault
             nextToken = members.optional("NextToken", Shapes.nextToken)
         }
@@ -89,7 +92,7 @@ package enum SearchSecrets: Operation {
             return call.withAccessDates()
         }.flatMap { call throws(APIError) in
             // Clients also send a prefix of parameters here, which no secret can have.
-            try call.searchSecrets(scan, of: SecretName(folder)?.rawValue)
+            try call.searchSecrets(scan, of: SecretName(folder)?.rawValue, orRead: input.includesReadable)
         }.flatMap { page throws(APIError) in
             let count = page.records.count + page.folders.count
             if count > 0 { call.state.audit?.add { $0.add(.detail, foundDetailPrefix + "\(count)") } }
@@ -119,7 +122,13 @@ package enum SearchSecrets: Operation {
         throws(APIError)
         -> ByteBuffer
     {
+        let permissions = try call.services.authorizer.permissions(of: call)
         let secrets = try page.records.map { record throws(APIError) in
+            let isDescribable = try call.store.runQuery { store in
+                try !input.includesReadable
+                    || store.environment.read { try call.allows(.describeSecret, on: record, permissions, $0) }
+            }
+            guard isDescribable else { return ClosureOutput { $0.member("Name", record.name.rawValue) } }
             var description = SecretDescription(record, call, versionsMember: "SecretVersionsToStages")
             description.expiry = record.expiry
             let report = try call.store.runQuery {
@@ -146,7 +155,6 @@ package enum SearchSecrets: Operation {
                 if folder.hasMore { json.member("HasMoreSecrets", true) }
             }
         }
-        let permissions = try call.services.authorizer.permissions(of: call)
         let canRequestAccess = permissions.grants?.requestable.isEmpty == false
         let canBatch = input.checksBatch && call.canBatchSecrets(permissions)
         return ClosureOutput { json in

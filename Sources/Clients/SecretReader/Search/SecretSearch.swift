@@ -33,6 +33,15 @@ package struct SecretSearch: Sendable {
     package var groupsByFolder = false
     /// Whether secrets with a value have `ValueCreatedDate`.
     package var includesValueDates = false
+    /// Whether to include the secrets that the caller may read but not describe. They have only a name.
+    private var includesReadable = false
+
+    /// Returns the search of a command that reads all values of a folder.
+    package static func reading(_ folder: String) -> SecretSearch {
+        var search = SecretSearch(prefix: folder)
+        search.includesReadable = true
+        return search
+    }
 
     package init(text: String = "", prefix: String = "", includesDeleted: Bool = false) {
         self.text = text
@@ -46,6 +55,7 @@ package struct SecretSearch: Sendable {
         json.member("Folders", groupsByFolder)
         json.member("CheckBatch", true)
         if includesValueDates { json.member("ValueDates", true) }
+        if includesReadable { json.member("IncludeReadable", true) }
     }
 
     /// Writes a ListSecrets request, whose filter matches a superset of the names with the prefix. A prefix with `!` is

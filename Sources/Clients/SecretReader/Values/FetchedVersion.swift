@@ -14,6 +14,8 @@ package struct FetchedVersion: Sendable {
     package let value: FetchedSecretValue
     /// Nil for a secret.
     var parameterType: String?
+    /// Nil unless the secret holds a database login that rotates.
+    package var rotatingValue: RotatingValue?
 
     private var displayName: String { "the \(parameterType == nil ? "secret" : "parameter") '\(name.asOneLine)'" }
 

@@ -91,6 +91,7 @@ extension FetchedVersion {
     init?(secret json: JSONValue, id: String) {
         guard let versionID = json["VersionId"]?.text, let value = SecretsAnswer.value(in: json) else { return nil }
         self.init(arn: json["ARN"]?.text ?? id, name: json["Name"]?.text ?? id, versionID: versionID, value: value)
+        rotatingValue = RotatingValue(json["RotatingLogin"])
     }
 }
 
@@ -181,6 +182,7 @@ extension APIClient {
                 json.member("SecretId", source.id)
                 json.member("VersionStage", ifPresent: source.stage)
                 json.member("VersionId", ifPresent: source.versionID)
+                json.member("CheckLogin", true)
                 if checksBatch { json.member("CheckBatch", true) }
             }
         case .parameter:

@@ -45,10 +45,11 @@ struct SecretLocation {
     /// Returns the folder's secrets that the caller may know of, by their names within the folder.
     func list() async throws -> [String: SecretMetadata] {
         do throws(ClientFailure) {
-            let found = try await client.search(SecretSearch(prefix: id))
+            let found = try await client.search(.reading(id))
+            let described = found.secrets.filter { $0["ARN"] != nil }.map { SecretMetadata($0).name }
             let requestable = found.secrets.isEmpty ? [] : await requestableSecrets(beyond: found)
             let secrets =
-                try await requestable + found.secrets + client.undescribableSecrets(in: id, besides: found.names)
+                try await requestable + found.secrets + client.undescribableSecrets(in: id, besides: described)
             return Dictionary(secrets.map(SecretMetadata.init).map { (String($0.name.dropFirst(id.count)), $0) }) { $1 }
         } catch { throw error.withContext("cannot list \(label)") }
     }
@@ -71,7 +72,7 @@ struct SecretLocation {
         }
         return CommandFailure(
             "found no secret in \(label); check the name, and that you are allowed "
-                + "secretsmanager:DescribeSecret there")
+                + "secretsmanager:GetSecretValue there")
     }
 
     /// Reads the secret, or the one that has this name within the folder.
