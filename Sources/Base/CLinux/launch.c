@@ -4,9 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -61,7 +64,30 @@ int linux_become(char *const arguments[], char *const environment[]) {
 
 static bool redirect(int source, int target) { return source == target || dup2(source, target) == target; }
 
-int linux_launch(char *const arguments[], char *const environment[], int output, int error_output, pid_t *process) {
+// Redirects what systemd has addressed to the parent to this child. Runs between fork and exec.
+static void readdress(char **environment, pid_t parent, const char *notify_socket) {
+    static const char *const names[] = {"LISTEN_PID", "WATCHDOG_PID", "SYSTEMD_EXEC_PID"};
+    static char entries[3][32], pidfd_entry[40], notify_entry[128];
+    char **pidfd_slot = NULL;
+    for (char **slot = environment; *slot; slot++) {
+        for (int index = 0; index < 3; index++) {
+            char old[32];
+            sprintf(old, "%s=%d", names[index], parent);
+            if (strcmp(*slot, old) == 0) sprintf(*slot = entries[index], "%s=%d", names[index], getpid());
+        }
+        if (strncmp(*slot, "LISTEN_PIDFDID=", 15) == 0) pidfd_slot = slot;
+        if (notify_socket && strncmp(*slot, "NOTIFY_SOCKET=", 14) == 0) {
+            snprintf(*slot = notify_entry, sizeof notify_entry, "NOTIFY_SOCKET=%s", notify_socket);
+        }
+    }
+    struct stat status;
+    if (pidfd_slot && entries[0][0] && fstat(syscall(SYS_pidfd_open, getpid(), 0), &status) == 0) {
+        sprintf(*pidfd_slot = pidfd_entry, "LISTEN_PIDFDID=%llu", (unsigned long long)status.st_ino);
+    }
+}
+
+int linux_launch(
+    char *const arguments[], char *const environment[], int output, int error_output, const char *notify_socket, pid_t *process) {
     // A successful exec closes this pipe; otherwise the child writes its errno value to it.
     int report[2];
     if (pipe2(report, O_CLOEXEC) != 0) return errno;
@@ -73,6 +99,7 @@ int linux_launch(char *const arguments[], char *const environment[], int output,
     int error = child < 0 ? errno : 0;
     if (child == 0) {
         prctl(PR_SET_PDEATHSIG, SIGKILL);
+        readdress((char **)environment, parent, notify_socket);
         if (!redirect(output, STDOUT_FILENO) || !redirect(error_output, STDERR_FILENO)) error = errno;
         else error = getppid() == parent ? execute(arguments, environment) : ESRCH;
         (void)!write(report[1], &error, sizeof error);
@@ -89,13 +116,14 @@ int linux_launch(char *const arguments[], char *const environment[], int output,
 void linux_adopt_orphans(void) { prctl(PR_SET_CHILD_SUBREAPER, 1); }
 
 static int caught[2];
+static bool is_witness;
 
 static void note(int number, siginfo_t *information, void *context) {
     (void)context;
     int error = errno;
     // For timer and I/O signals, the memory of `si_pid` holds other data.
     bool has_sender = information->si_code == SI_USER || information->si_code == SI_QUEUE || information->si_code == SI_TKILL;
-    struct linux_signal record = {number, has_sender ? information->si_pid : 0, information->si_code == SI_KERNEL};
+    struct linux_signal record = {number, has_sender ? information->si_pid : 0, information->si_code == SI_KERNEL, is_witness};
     // If the pipe is full the signal is dropped, but the reader still wakes up.
     (void)!write(caught[1], &record, sizeof record);
     errno = error;
@@ -112,6 +140,27 @@ int linux_catch_signals(void) {
         }
     }
     return caught[0];
+}
+
+pid_t linux_start_witness(size_t command_line_size) {
+    sigset_t all, before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    pid_t parent = getpid(), child = fork();
+    if (child == 0) {
+        is_witness = true;
+        prctl(PR_SET_PDEATHSIG, SIGKILL);
+        // Under its parent's name, it would make the signal of `pkill conclave` look as if the program had got it.
+        prctl(PR_SET_NAME, "signal-witness");
+        strncpy(program_invocation_name, "signal-witness", command_line_size - 1);
+        for (int number = 0; number < descriptor_count; number++) if (number != caught[1]) close(number);
+        for (siginfo_t information; getppid() == parent;) {
+            if (sigwaitinfo(&all, &information) > 0) note(information.si_signo, &information, NULL);
+        }
+        _exit(0);
+    }
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return child;
 }
 
 void linux_raise_default(int number) {

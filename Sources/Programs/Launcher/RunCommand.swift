@@ -52,12 +52,13 @@ package struct RunCommand: AsyncParsableCommand {
             "Delay each restart by a random time up to this, like 5m, to spread a fleet's.", valueName: "duration"))
     var restartJitter: String?
 
-    @Flag(help: "Signal only the program's main process, for a program that stops its own workers.")
+    @Flag(help: "Do not signal a shell's children, for a script that stops them in its own order.")
     var signalMainOnly = false
 
     @Option(
         help: .init(
-            "How long the program's processes have to exit before they get SIGKILL. (default: 30)", valueName: "seconds"
+            "How long the program's processes have to exit before they get SIGKILL. (default: 30; 3600 for a worker with jobs)",
+            valueName: "seconds"
         ))
     var shutdownGraceSeconds: String?
 
@@ -117,10 +118,11 @@ package struct RunCommand: AsyncParsableCommand {
             "refresh-seconds": refreshSeconds, "restart-delay-seconds": restartDelaySeconds,
         ]
         let options = SettingsSource(flags: flags.compactMapValues { $0 })
+        let graceSeconds = try options.read("shutdown-grace-seconds", SettingParser.seconds(in: 1...86_400))
         let settings = Supervisor.Settings(
             stopSignal: try options.read("restart-signal", SettingParser.signal) ?? SIGTERM,
-            gracePeriod: .seconds(
-                try options.read("shutdown-grace-seconds", SettingParser.seconds(in: 1...86_400)) ?? 30),
+            gracePeriod: .seconds(graceSeconds ?? 30),
+            workerGracePeriod: .seconds(graceSeconds.map { Int64($0) } ?? RunLimits.workerGraceSeconds),
             signalsMainOnly: signalMainOnly, masksOutput: mask)
         let restartDelay = Duration.seconds(
             try options.read("restart-delay-seconds", SettingParser.seconds(in: 0...3_600)) ?? 2)

@@ -27,6 +27,7 @@ enum CommandLimits {
                 .bytes(ProjectFile.variableByteCountMax, "All env maps of a project file"),
                 .bytes(RunLimits.maskedByteCountMin, "The shortest value that --mask hides"),
                 .bytes(RunLimits.replacedByteCountMax, "Replaced values that --mask still hides after a restart"),
+                .seconds(RunLimits.workerGraceSeconds, "The default wait for a worker's jobs at a restart"),
                 .seconds(RunLimits.jitterSecondsMax, "The delay of --restart-jitter"),
             ]),
     ]

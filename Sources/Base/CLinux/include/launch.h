@@ -22,8 +22,10 @@ int linux_become(char *const arguments[], char *const environment[]);
 
 /// Like `linux_become`, but runs the program in a child process, which the kernel kills when the calling thread exits.
 /// `output` and `error_output` become its standard output and standard error.
-/// Returns an errno value, or 0 on success.
-int linux_launch(char *const arguments[], char *const environment[], int output, int error_output, pid_t *process);
+/// Where systemd's variables name this process, they name the child. `notify_socket`, unless null, replaces the value
+/// of `NOTIFY_SOCKET`. Returns an errno value, or 0 on success.
+int linux_launch(
+    char *const arguments[], char *const environment[], int output, int error_output, const char *notify_socket, pid_t *process);
 
 /// Makes this process a subreaper: orphaned descendants become its children.
 void linux_adopt_orphans(void);
@@ -34,11 +36,16 @@ struct linux_signal {
     pid_t sender;
     /// Whether the kernel generated the signal, as it does for signals from a terminal.
     bool is_from_kernel;
+    /// Whether the witness got the signal, rather than this process.
+    bool is_witnessed;
 };
 
 /// Catches all signals except faults, SIGTTIN and SIGTTOU. Returns the read end of a non-blocking pipe that receives a
 /// `linux_signal` for each signal, or -1 on failure.
 int linux_catch_signals(void);
+
+/// Starts a child that only reports its own signals to that pipe, until the calling thread exits. Returns its PID, or -1.
+pid_t linux_start_witness(size_t command_line_size);
 
 /// Raises a signal with its default action. The calling thread must not block the signal. Returns only if the process
 /// survives.

@@ -9,17 +9,17 @@ struct CaughtSignals: Sendable {
 
     init() throws(CommandFailure) { pipe = try OwnedDescriptor(linux_catch_signals(), "make a pipe") }
 
-    /// Interrupts ``wait(until:)``. Callable from any thread.
+    /// Interrupts ``wait(until:orInputOn:)``. Callable from any thread.
     static func wake() { kill(getpid(), SIGCHLD) }
 
-    /// Waits for a signal or for the deadline.
-    func wait(until deadline: ContinuousClock.Instant?) {
+    /// Waits for a signal, for the deadline, or until the socket is readable.
+    func wait(until deadline: ContinuousClock.Instant?, orInputOn socket: OwnedDescriptor?) {
         // Unblock all signals: other threads may block them, and this thread inherited its mask from one of those.
         var emptySet = sigset_t()
         sigemptyset(&emptySet)
         pthread_sigmask(SIG_SETMASK, &emptySet, nil)
-        var request = pollfd(fd: pipe.rawValue, events: Int16(POLLIN), revents: 0)
-        poll(&request, 1, deadline.map { CInt(clamping: Int(max(.zero, $0 - .now) / .milliseconds(1)) + 1) } ?? -1)
+        var requests = [pipe, socket].map { pollfd(fd: $0?.rawValue ?? -1, events: Int16(POLLIN), revents: 0) }
+        poll(&requests, 2, deadline.map { CInt(clamping: Int(max(.zero, $0 - .now) / .milliseconds(1)) + 1) } ?? -1)
     }
 
     /// Returns the next signal, if any, without blocking.

@@ -11,9 +11,16 @@ struct Descendant {
         let startTime: UInt64
     }
 
+    /// Programs that start a command, but cannot be relied on to pass a signal on to it.
+    private static let wrapperNames: Set<Substring> = [
+        "sh", "ash", "dash", "bash", "ksh", "mksh", "zsh", "fish", "npm",
+    ]
+
     let id: ID
     let parent: pid_t
     let group: pid_t
+    /// As ps(1) shows it.
+    let state: Substring
 
     var pid: pid_t { id.pid }
     var isChild: Bool { parent == getpid() }
@@ -35,6 +42,36 @@ struct Descendant {
             parents += children.map(\.pid)
         }
         return descendants
+    }
+
+    /// Gives processes a tenth of a second to act, and up to a second while one of them is busy or waits for a core.
+    static func awaitReaction(of pids: [pid_t], until isDone: () -> Bool = { false }) {
+        let start = ContinuousClock.now
+        while !isDone(), case let elapsed = start.duration(to: .now), elapsed < .seconds(1),
+            elapsed < .milliseconds(100) || pids.contains(where: { ["R", "D"].contains(Descendant($0)?.state) })
+        { usleep(2_000) }
+    }
+
+    /// Stops the process, so that equal signals merge until it gets SIGCONT.
+    func pause() {
+        if kill(pid, SIGSTOP) == 0 { Self.awaitReaction(of: [pid]) { Descendant(pid)?.state == "T" } }
+    }
+
+    var isWrapper: Bool {
+        let command = Self.read("cmdline", of: pid).prefix { $0 != "\0" && $0 != " " }
+        return command.split(separator: "/").last.map(Self.wrapperNames.contains) ?? false
+    }
+
+    var listensOnTCPPort: Bool {
+        let folder = "/proc/\(pid)/fd"
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+        let files = Set(
+            names.compactMap { try? FileManager.default.destinationOfSymbolicLink(atPath: "\(folder)/\($0)") })
+        // The fourth column is the state, and the tenth the inode (proc_net(5)).
+        return (Self.read("net/tcp", of: pid) + Self.read("net/tcp6", of: pid)).split(separator: "\n").contains {
+            let columns = $0.split(separator: " ")
+            return columns.count > 9 && columns[3] == "0A" && files.contains("socket:[\(columns[9])]")
+        }
     }
 
     /// Whether the process has a handler for the signal, or blocks it as users of signalfd(2) do.
@@ -63,7 +100,7 @@ struct Descendant {
         let descriptor = open("/proc/\(pid)/\(file)", O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return "" }
         defer { close(descriptor) }
-        return (try? SecretBytes.readAll(from: descriptor, byteCountMax: 1 << 20))?.unwipedString ?? ""
+        return (try? SecretBytes.readAll(from: descriptor, byteCountMax: 1 << 26))?.unwipedString ?? ""
     }
 }
 
@@ -76,6 +113,6 @@ extension Descendant {
         guard fields.count > 19, let parent = pid_t(fields[1]), let group = pid_t(fields[2]),
             let startTime = UInt64(fields[19])
         else { return nil }
-        self.init(id: ID(pid: pid, startTime: startTime), parent: parent, group: group)
+        self.init(id: ID(pid: pid, startTime: startTime), parent: parent, group: group, state: fields[0])
     }
 }

@@ -14,6 +14,8 @@ final class Supervisor: Sendable {
         var stopSignal: CInt
         /// How long the program's processes have before they get SIGKILL.
         var gracePeriod: Duration
+        /// How long they have instead while a worker waits for its children's jobs.
+        var workerGracePeriod: Duration
         /// Whether descendants are signalled only after their parents have exited.
         var signalsMainOnly: Bool
         var masksOutput: Bool
@@ -30,11 +32,9 @@ final class Supervisor: Sendable {
         linux_adopt_orphans()
         // Use one thread for the whole lifetime, since the program is killed when the thread that started it exits.
         _ = WorkerThread("supervisor") { [self] in
-            var state = SupervisorState(program, settings: settings, logger: logger)
+            var state = SupervisorState(program, signals: SignalQueue(signals), settings: settings, logger: logger)
             while true {
-                signals.wait(until: state.nextDeadline)
-                while let signal = signals.next() { state.receive(signal) }
-                while let (process, change) = Children.nextChange() { state.handleChange(change, of: process) }
+                state.handleNextEvents()
                 state.advance(to: desiredVariables.withLock { $0 })
             }
         }

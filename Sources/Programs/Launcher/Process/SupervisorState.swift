@@ -11,7 +11,12 @@ struct SupervisorState {
     /// The wait for the program's processes to exit, before a restart or before this process exits.
     private struct Shutdown {
         let signal: CInt
-        let deadline: ContinuousClock.Instant
+        /// False for a server, whose clients would wait for as long as it hangs.
+        let mayFinishJobs: Bool
+        let start = ContinuousClock.now
+        var isExtended = false
+        /// Whether `signal` has been sent for a restart, and stands in for the next such signal from outside.
+        var isSignalAhead = false
         /// How the main process exited.
         var termination: ProcessExit?
     }
@@ -20,7 +25,9 @@ struct SupervisorState {
     private let settings: Supervisor.Settings
     private let logger: Logger
 
+    private var signals: SignalQueue
     private var processes: ProgramProcesses
+    private var notifications = NotificationRelay()
     private var currentVariables: SecretVariables?
     private var shutdown: Shutdown?
     /// Nil without `--mask`.
@@ -40,22 +47,42 @@ struct SupervisorState {
     /// Whether this process has received SIGTSTP and has yet to stop itself.
     private var isSuspending = false
     /// When ``advance(to:)`` must run next, even if no signal arrives.
-    private(set) var nextDeadline: ContinuousClock.Instant?
+    private var nextDeadline: ContinuousClock.Instant?
 
-    init(_ program: UserProgram, settings: Supervisor.Settings, logger: Logger) {
+    init(_ program: UserProgram, signals: SignalQueue, settings: Supervisor.Settings, logger: Logger) {
         self.program = program
         self.settings = settings
         self.logger = logger
-        processes = ProgramProcesses(signalsMainOnly: settings.signalsMainOnly, logger: logger)
+        self.signals = signals
+        processes = ProgramProcesses(
+            witness: signals.witness, signalsMainOnly: settings.signalsMainOnly, logger: logger)
         output = settings.masksOutput ? MaskedOutput(logger: logger) : nil
     }
 
-    mutating func receive(_ signal: linux_signal) {
+    /// Waits until something happens, and takes note of it.
+    mutating func handleNextEvents() {
+        let isRestarting = shutdown != nil && !isTerminating
+        let deadlines = [nextDeadline, notifications?.feedWatchdog(isRestarting: isRestarting), signals.deadline]
+        signals.caught.wait(until: deadlines.compactMap(\.self).min(), orInputOn: notifications?.socket)
+        // Relay before reaping, while a sender that has exited can still be recognized. A flood must not block signals.
+        for _ in 0..<32 {
+            guard notifications?.relayNext(from: processes, isRestarting: isRestarting) == true else { break }
+        }
+        while let (signal, hasReachedGroup) = signals.next() { receive(signal, hasReachedGroup: hasReachedGroup) }
+        while let (process, change) = Children.nextChange() { handleChange(change, of: process) }
+    }
+
+    private mutating func receive(_ signal: linux_signal, hasReachedGroup: Bool) {
         let number = signal.number
         // A program that signals its group during a shutdown, as `trap 'kill 0'` does, is not asking this process to
         // exit.
-        if shutdown != nil, number != SIGCHLD, processes.wasAskedToStop(signal.sender) { return }
-        processes.forward(signal)
+        if shutdown != nil, number != SIGCHLD, processes.contains(signal.sender) { return }
+        // Many programs take a second signal as the order to drop their jobs.
+        if shutdown?.isSignalAhead == true, number == shutdown?.signal, ProgramProcesses.stopSignals.contains(number) {
+            shutdown?.isSignalAhead = false
+        } else {
+            processes.forward(signal, hasReachedGroup: hasReachedGroup)
+        }
         if number == SIGTSTP || number == SIGCONT { isSuspending = number == SIGTSTP }
         guard [SIGTERM, SIGINT, SIGQUIT, SIGHUP].contains(number), !linux_was_ignored(number) else { return }
         if currentVariables == nil { terminate(as: .signalled(number)) }
@@ -72,7 +99,7 @@ struct SupervisorState {
         }
     }
 
-    mutating func handleChange(_ change: Children.Change, of child: pid_t) {
+    private mutating func handleChange(_ change: Children.Change, of child: pid_t) {
         guard child == processes.mainPID else { return }
         switch change {
         case .stopped: isStopped = true
@@ -81,13 +108,17 @@ struct SupervisorState {
             processes.mainPID = nil
             isStopped = false
             if shutdown == nil {
+                if !isTerminating, let successor = notifications?.successor.take(), processes.contains(successor) {
+                    processes.mainPID = successor
+                    return
+                }
                 // A program that exits by itself may leave a daemon running, except that the exit of process 1 would
                 // kill the daemon without notice.
                 if case .exited = termination, !isTerminating, interruptDeadline == nil, getpid() != 1 {
                     return exitAfterOutput(as: termination)
                 }
                 isTerminating = true
-                shutdown = Shutdown(signal: SIGTERM, deadline: .now + settings.gracePeriod)
+                shutdown = Shutdown(signal: SIGTERM, mayFinishJobs: true)
             }
             shutdown?.termination = termination
         }
@@ -119,7 +150,7 @@ struct SupervisorState {
                 "secrets changed; restarting the program",
                 metadata: ["variables": "\(changedNames.joined(separator: ", "))"]
             )
-            shutdown = Shutdown(signal: settings.stopSignal, deadline: .now + settings.gracePeriod)
+            shutdown = Shutdown(signal: settings.stopSignal, mayFinishJobs: !processes.isServer, isSignalAhead: true)
             processes.requestStop(with: settings.stopSignal)
         }
         guard let termination = continueShutdown() else { return }
@@ -146,8 +177,14 @@ struct SupervisorState {
     /// - Returns: How the main process exited, once all have exited.
     private mutating func continueShutdown() -> ProcessExit? {
         guard let shutdown else { return nil }
-        guard shutdown.deadline > .now else { return processes.killAll() ? shutdown.termination : nil }
-        nextDeadline = shutdown.deadline
+        var deadline = shutdown.start + settings.gracePeriod
+        if deadline <= .now, shutdown.mayFinishJobs, processes.isWaitingForChildren {
+            deadline = min(.now + .seconds(1), shutdown.start + settings.workerGracePeriod)
+            if deadline > .now, !shutdown.isExtended { logger.notice("waiting for the program to finish its jobs") }
+            self.shutdown?.isExtended = true
+        }
+        guard deadline > .now else { return processes.killAll() ? shutdown.termination : nil }
+        nextDeadline = deadline
         return processes.mainPID == nil && processes.stopOrphans(with: shutdown.signal) ? shutdown.termination : nil
     }
 
@@ -155,12 +192,15 @@ struct SupervisorState {
         settings.onUse(desiredVariables, desiredVariables)
         do {
             let pipes = try output?.open(masking: desiredVariables) ?? [:]
-            processes.mainPID = try program.start(with: desiredVariables, pipes: pipes)
+            processes.mainPID = try program.start(
+                with: desiredVariables, pipes: pipes, notifySocket: notifications?.name)
         } catch {
             logger.error("\(error)")
             terminate(as: .exited((error as? UserProgram.Failure)?.status ?? RunCommand.failureStatus))
         }
         processes.forgetStopRequests()
+        signals.forgetWitnessedSignals()
+        notifications?.successor = nil
         currentVariables = desiredVariables
         shutdown = nil
         nextDeadline = nil
@@ -170,6 +210,8 @@ struct SupervisorState {
     /// Exits the way the program did. Skips libraries' exit handlers, since other threads still use those libraries.
     private func terminate(as termination: ProcessExit) -> Never {
         settings.onExit()
+        signals.stopWitness()
+        notifications?.removeSocketFile()
         switch termination {
         case .exited(let status): _exit(status)
         case .signalled(let signal):

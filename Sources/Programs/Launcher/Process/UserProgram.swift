@@ -72,12 +72,14 @@ struct UserProgram: Sendable {
     /// Starts the program as a child, which is killed when the calling thread exits.
     ///
     /// - Parameter pipes: Replacements for standard output and standard error, by descriptor.
-    func start(with variables: SecretVariables, pipes: [CInt: OwnedDescriptor]) throws(Failure) -> pid_t {
+    func start(with variables: SecretVariables, pipes: [CInt: OwnedDescriptor], notifySocket: String?) throws(Failure)
+        -> pid_t
+    {
         defer { withExtendedLifetime(pipes) {} }
         let output = pipes[STDOUT_FILENO]?.rawValue ?? STDOUT_FILENO
         let errorOutput = pipes[STDERR_FILENO]?.rawValue ?? STDERR_FILENO
         var process: pid_t = 0
-        let code = withExecArguments(variables) { linux_launch($0, $1, output, errorOutput, &process) }
+        let code = withExecArguments(variables) { linux_launch($0, $1, output, errorOutput, notifySocket, &process) }
         guard code == 0 else { throw Failure(name: commandLine[0], code: code) }
         return process
     }
