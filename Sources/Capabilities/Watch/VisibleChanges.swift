@@ -9,8 +9,12 @@ struct WatchSet: Sendable {
     /// The combined filter of all kinds. Resources of different kinds with the same name wake each other's watchers,
     /// which then find nothing.
     let filter: ResourceFilter
+    /// The request's `Rights`: the fingerprint of the rights with which the caller has last read. Nil if the caller
+    /// does not ask about changes of its rights.
+    let rights: String?
 
-    init(_ kinds: [any WatchableResources]) {
+    init(_ kinds: [any WatchableResources], rights: String?) {
+        self.rights = rights
         self.kinds = kinds
         filter = ResourceFilter(names: kinds.flatMap(\.filter.names), prefixes: kinds.flatMap(\.filter.prefixes))
     }
@@ -18,6 +22,10 @@ struct WatchSet: Sendable {
     /// The memory that a watcher holds for these resources. Its other memory, such as its connection, is bounded by the
     /// `watchers-max` setting.
     var byteCount: Int { kinds.reduce(0) { $0 + $1.byteCount } }
+
+    func hasOutdatedRights(_ permissions: CallerPermissions, _ call: Call) -> Bool {
+        rights != nil && rights != permissions.fingerprint(at: call.now)
+    }
 }
 
 /// The changes in a range of the log that a watcher's caller is allowed to see.
@@ -33,8 +41,8 @@ struct VisibleChanges: Sendable {
     private var entries: [Entry] = []
     /// The log index up to which the changes are complete.
     private(set) var position: UInt64
-    /// Set if the changes in the range have been pruned, so the client must read its resources again.
-    let mustReadAgain: Bool
+    /// Set if the changes in the range have been pruned, or the caller's rights have changed.
+    private(set) var mustReadAgain: Bool
 
     init(position: UInt64, mustReadAgain: Bool = false) {
         self.position = position
@@ -56,6 +64,9 @@ struct VisibleChanges: Sendable {
     ) throws(APIError) -> VisibleChanges? {
         // An unbounded scan skips what the caller cannot read. These permissions are also at least as new as `end`.
         let permissions = costMax == .max ? try call.watchPermissions() : nil
+        if let permissions, watched.hasOutdatedRights(permissions, call) {
+            return VisibleChanges(position: position, mustReadAgain: true)
+        }
         var found: [Entry] = []
         var foundThrough = UInt64.max
         var isPruned = false
@@ -76,22 +87,33 @@ struct VisibleChanges: Sendable {
             for (kind, resources) in watched.kinds.enumerated() { try search(resources, kind: kind, in: store) }
         }
         if isPruned { return VisibleChanges(position: end, mustReadAgain: true) }
-        return isTooCostly ? nil : try filterReadable(found, through: foundThrough, call)
+        return isTooCostly ? nil : try filterReadable(found, of: watched, after: position, through: foundThrough, call)
     }
 
     /// Puts the changes in log order and keeps those that the caller may read.
-    private static func filterReadable(_ found: [Entry], through end: UInt64, _ call: Call) throws(APIError)
-        -> VisibleChanges
-    {
+    private static func filterReadable(
+        _ found: [Entry], of watched: WatchSet, after position: UInt64, through end: UInt64, _ call: Call
+    ) throws(APIError) -> VisibleChanges {
         var visible = VisibleChanges(position: end)
         guard !found.isEmpty else { return visible }
         let permissions = try call.watchPermissions()
+        // The position must not pass a change that is hidden only until the rights return.
+        if watched.hasOutdatedRights(permissions, call) {
+            return VisibleChanges(position: position, mustReadAgain: true)
+        }
+        func wasReadable(_ change: some WatchableChange) -> Bool {
+            call.store.changeFeed.formerStates(of: change, after: position).contains {
+                (try? $0.filterReadable(by: permissions, call)) != nil
+            }
+        }
         // The sort is stable, so the changes of one log entry keep their order.
         for (kind, change) in found.sorted(by: { $0.change.index < $1.change.index }) {
             guard change.index <= visible.position else { break }
-            if try call.items.includes(change: change), let readable = try change.filterReadable(by: permissions, call)
-            {
+            guard try call.items.includes(change: change) else { continue }
+            if let readable = try change.filterReadable(by: permissions, call) {
                 visible.entries.append((kind, readable))
+            } else if watched.rights != nil, wasReadable(change) {
+                visible.mustReadAgain = true
             }
             if visible.count >= changesMax { visible.position = change.index }
         }

@@ -16,12 +16,14 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
     struct Input: InputStructure {
         let kinds: [any WatchKind]
         let cursor: String?
+        let rights: String?
         let waitSeconds: Int64
         let extendedWaitSeconds: Int64
 
         init(reading members: inout Members) {
             kinds = Main.watchKinds.map { $0.init(reading: &members) }
             cursor = members.optional("Cursor", StringShape(1...256))
+            rights = members.optional("Rights", StringShape(1...256))
             waitSeconds = members.optional("WaitSeconds", IntegerShape(range: 0...300)) ?? 20
             extendedWaitSeconds = members.optional("ExtendedWaitSeconds", IntegerShape(range: 0...300)) ?? 0
         }
@@ -31,6 +33,7 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
         let changes: VisibleChanges
         let cursor: String
         let scope: ARNScope
+        let rights: String?
 
         func write(to json: inout JSONWriter) {
             for (number, kind) in Main.watchKinds.enumerated() {
@@ -41,6 +44,7 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
             }
             json.member("Cursor", cursor)
             if changes.mustReadAgain { json.member("ReadAgain", true) }
+            json.member("Rights", ifPresent: rights)
         }
     }
 
@@ -56,17 +60,22 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
         let cursor = input.cursor
         let (waitSeconds, extendedWaitSeconds) = (input.waitSeconds, input.extendedWaitSeconds)
         return try call.whenCurrent().flatMap { call throws(APIError) in
-            _ = try call.watchPermissions()
+            let permissions = try call.watchPermissions()
             let history = try call.store.runQuery(LogHistory.currentID)
             let cursorCodec = WatchCursorCodec(of: call.account, history: history, call.services.pageTokens)
             // After the read barrier, this node has applied every index that a cursor of this history can refer to.
             let appliedIndex = call.services.state.applier.appliedIndex
             let scope = call.services.scope
+            @Sendable func output(_ changes: VisibleChanges, _ call: Call) -> Output {
+                let current = changes.mustReadAgain && watchSet.rights != nil ? try? call.watchPermissions() : nil
+                return Output(
+                    changes: changes, cursor: cursorCodec.cursor(at: changes.position, now: call.now), scope: scope,
+                    rights: current?.fingerprint(at: call.now))
+            }
             guard let cursor, let position = try cursorCodec.index(of: cursor, now: call.now), position <= appliedIndex
-            else {
-                let changes = VisibleChanges(position: appliedIndex, mustReadAgain: true)
-                return .now(
-                    Output(changes: changes, cursor: cursorCodec.cursor(at: appliedIndex, now: call.now), scope: scope))
+            else { return .now(output(VisibleChanges(position: appliedIndex, mustReadAgain: true), call)) }
+            if watchSet.hasOutdatedRights(permissions, call) {
+                return .now(output(VisibleChanges(position: position, mustReadAgain: true), call))
             }
             // Stop waiting when the session expires; the client then calls again with its next session.
             let sessionMillisecondsLeft = call.sessionMillisecondsLeft ?? .max
@@ -80,9 +89,7 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
                         change.addAuditFields(to: &fields, in: scope)
                     }
                 }
-                return Output(
-                    changes: visibleChanges, cursor: cursorCodec.cursor(at: visibleChanges.position, now: call.now),
-                    scope: scope)
+                return output(visibleChanges, call)
             }
         }
     }
@@ -98,7 +105,7 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
                 let resources = try kind.resources(for: call)
                 try call.items.requireWatch(of: resources, kind)
                 return resources
-            })
+            }, rights: input.rights)
     }
 }
 

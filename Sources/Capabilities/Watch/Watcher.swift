@@ -58,7 +58,7 @@ final class Watcher: @unchecked Sendable {
     private var deferredError: APIError?
 
     private var feed: ChangeFeed { call.store.changeFeed }
-    private var applier: Applier { call.services.state.applier }
+    var applier: Applier { call.services.state.applier }
     private var watchers: WatcherRegistry { call.services.state.component(WatcherRegistry.self) }
 
     /// - Parameter call: A call that has passed the read barrier.
@@ -103,6 +103,18 @@ final class Watcher: @unchecked Sendable {
         onEventLoop {
             $0.stopWaiting()
             $0.answerWithoutChanges()
+        }
+    }
+
+    /// Responds with `ReadAgain` if the caller's rights have changed. Callable from any thread.
+    func checkRights() {
+        guard watchSet.rights != nil else { return }
+        onEventLoop {
+            let call = $0.call.withCurrentTime()
+            guard let permissions = try? call.watchPermissions(), $0.watchSet.hasOutdatedRights(permissions, call)
+            else { return }
+            $0.handleSearchResult(
+                .success(VisibleChanges(position: $0.position, mustReadAgain: true)), through: 0, false)
         }
     }
 
@@ -206,7 +218,8 @@ final class Watcher: @unchecked Sendable {
             applier.busySeconds < Self.applyBusySecondsMax
         else { return false }
         let call = call.withCurrentTime()
-        guard (try? call.watchPermissions()) != nil, case .now? = try? activeWait?.poll.revalidateSession(call),
+        guard let permissions = try? call.watchPermissions(), !watchSet.hasOutdatedRights(permissions, call),
+            case .now? = try? activeWait?.poll.revalidateSession(call),
             (try? call.store.runQuery(LogHistory.currentID)) == history, call.sendHeartbeat()
         else { return false }
         deadline = nextDeadline

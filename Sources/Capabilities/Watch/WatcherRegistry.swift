@@ -17,6 +17,8 @@ final class WatcherRegistry: Component {
     private let wakeUps = Atomic<Int>(0)
     /// How many seconds the node has been waiting for its read barrier; 0 if it is not waiting.
     private let barrierWaitSeconds = Atomic<Int>(0)
+    /// The watchers' rights have been checked against the accounts as of this log index.
+    private let rightsCheckIndex = Atomic<UInt64>(0)
     /// Tracks running searches. A search may outlast its call, and must finish before the state is closed.
     private let searches = DispatchGroup()
 
@@ -50,6 +52,7 @@ final class WatcherRegistry: Component {
     func everySecond() {
         feed.tick()
         guard count > 0 else { return }
+        checkRights()
         let nextTick = NIODeadline.now() + .seconds(1)
         for watcher in watchers.withLock({ $0.values.compactMap { $0.expiry < nextTick ? $0.watcher : nil } }) {
             watcher.expire()
@@ -61,6 +64,16 @@ final class WatcherRegistry: Component {
             barrierWaitSeconds.store(0, ordering: .relaxed)
             if case .failure = result { interruptAll() }
         }
+    }
+
+    /// Runs once a second at most, however many accounts change. It reads no secret, and sends nothing to a caller
+    /// whose rights are the same.
+    private func checkRights() {
+        guard let applier = watchers.withLock({ $0.first?.value.watcher.applier }),
+            applier.accountChangeIndex > rightsCheckIndex.load(ordering: .relaxed)
+        else { return }
+        rightsCheckIndex.store(applier.visibleIndex, ordering: .relaxed)
+        for watcher in watchers.withLock({ $0.values.map(\.watcher) }) { watcher.checkRights() }
     }
 
     private func interruptAll() {

@@ -6,6 +6,9 @@ package struct Policy: Sendable {
     let statements: [Statement]
     /// Set for a stored trust policy that names a public issuer without an owner. Such a policy admits nobody.
     package private(set) var suspension: TrustExposure?
+    /// A hash of the document, the same on every node; 0 for a policy that is derived from others. It only tells
+    /// watchers when to read again, so it need not resist forgery.
+    package private(set) var fingerprint: UInt64 = 0
 
     /// Parses and validates a newly submitted document.
     ///
@@ -16,6 +19,7 @@ package struct Policy: Sendable {
         if let violation = reader.violation { throw violation }
         self.use = use
         self.arn = arn
+        fingerprint = Self.fnv1a(document)
     }
 
     /// Parses a stored document. It may have unique IDs as principals, and anything that an earlier release accepted;
@@ -31,6 +35,7 @@ package struct Policy: Sendable {
         self.suspension = suspension
         self.use = use
         self.arn = arn
+        fingerprint = Self.fnv1a(document)
     }
 
     /// Merges two policies of one resource, so that they are evaluated together.
@@ -44,6 +49,10 @@ package struct Policy: Sendable {
         self.use = use
         arn = nil
         self.statements = statements
+    }
+
+    private static func fnv1a(_ text: String) -> UInt64 {
+        text.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
     }
 
     /// All entries of `Principal` and `NotPrincipal`.

@@ -125,14 +125,21 @@ package struct WatchedParameters: WatchableResources {
     package static func change(at key: [UInt8], in store: StateStore, _ txn: borrowing ReadTransaction) throws
         -> ChangedParameter?
     {
-        try store.parameters.parameter(at: key.span.bytes, in: txn).map { record in
-            ChangedParameter(
-                index: record.changeIndex, changedAt: record.changedAt, id: record.id,
-                attributes: try store.parameters.accessAttributes(of: record, in: txn),
-                state: .init(
-                    type: record.currentVersion.settings.type, version: record.currentVersion.number,
-                    labels: record.labels))
+        try store.parameters.parameter(at: key.span.bytes, in: txn).map {
+            try store.parameters.changedParameter($0, in: txn)
         }
+    }
+}
+
+extension ParameterQueries {
+    func changedParameter(_ record: ParameterRecord, in txn: borrowing some Transaction & ~Copyable) throws
+        -> ChangedParameter
+    {
+        let version = record.currentVersion
+        return ChangedParameter(
+            index: record.changeIndex, changedAt: record.changedAt, id: record.id,
+            attributes: try accessAttributes(of: record, in: txn),
+            state: .init(type: version.settings.type, version: version.number, labels: record.labels))
     }
 }
 

@@ -58,6 +58,7 @@ extension Transition {
             record.currentVersion = content.currentVersion
         }
         record.labels = content.labels
+        if let previous, previous.tags != content.tags { recordFormerState(of: previous, in: txn) }
         record.tags = content.tags
         let notifiesWatchers = record != previous || !content.olderVersions.isEmpty
         record.currentVersion.policies = content.currentVersion.policies
@@ -89,6 +90,7 @@ extension Transition {
 
     package mutating func setReplicaTags(_ tags: [Tag], of id: ParameterID, in txn: inout WriteTransaction) throws {
         guard var record = try store.parameters.parameter(id, in: txn), record.tags != tags else { return }
+        recordFormerState(of: record, in: txn)
         record.tags = tags
         markChanged(&record)
         try writeRow(record, in: &txn)

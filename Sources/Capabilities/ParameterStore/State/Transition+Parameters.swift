@@ -141,6 +141,7 @@ extension Transition {
         throws
     {
         var record = try requireParameter(id, version: nil, in: txn)
+        recordFormerState(of: record, in: txn)
         let oldTags = record.tags
         record.tags = oldTags.filter { !keys.contains($0.key) }.setting(tags)
         guard record.tags.count <= ParameterRecord.tagsMax else { throw StoreFailure.parameter(.tooManyTags) }
@@ -223,6 +224,11 @@ extension Transition {
         var record = changedRecord
         markChanged(&record)
         try write(record, hadPolicies: hadPolicies ?? !record.currentVersion.policies.isEmpty, in: &txn)
+    }
+
+    /// Call it before a change of the parameter's tags.
+    func recordFormerState(of record: ParameterRecord, in txn: borrowing WriteTransaction) {
+        store.changeFeed.recordFormerState(at: index) { try store.parameters.changedParameter(record, in: txn) }
     }
 
     /// Notifies watchers. The caller writes the record.

@@ -262,6 +262,7 @@ extension Transition {
         _ content: SecretCopy<ReplicaValue>.Content, of record: inout SecretRecord, under keyID: KeyID?,
         keeping retainedUpToValueNumber: UInt64?, in txn: inout WriteTransaction
     ) throws -> Bool {
+        recordFormerState(of: record.key, in: txn)
         record.areValuesWithheld = false
         record.description = content.description
         record.type = content.type
@@ -305,6 +306,7 @@ extension Transition {
         in txn: inout WriteTransaction
     ) throws -> Bool {
         var record = originalRecord
+        recordFormerState(of: record.key, in: txn)
         record.type = attributes.type
         record.tags = attributes.tags
         record.deletion = deletion

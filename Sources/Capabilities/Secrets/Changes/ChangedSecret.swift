@@ -1,5 +1,5 @@
 package import ByteCodec
-internal import LMDB
+package import LMDB
 package import State
 
 /// A secret as of its last change, with everything needed to decide which watchers may see the change. It contains no
@@ -47,6 +47,15 @@ extension SecretQueries {
             defaultKeyName: record.hasOwnKey ? nil : record.kmsKeyID,
             ownKeyName: record.hasOwnKey ? record.kmsKeyID : nil,
             versions: versions)
+    }
+}
+
+extension Transition {
+    /// Call it before a change of the secret's policy or tags.
+    package func recordFormerState(of key: SecretKey, in txn: borrowing WriteTransaction) {
+        store.changeFeed.recordFormerState(at: index) {
+            try store.secrets.record(key, in: txn).map { try store.secrets.changedSecret($0, in: txn) }
+        }
     }
 }
 

@@ -63,8 +63,10 @@ package struct ChangePage: Sendable {
     package let changes: [SecretChange]
     /// The cursor for the next call.
     package let cursor: String
-    /// Whether the call had no cursor or an unusable one, so that changes before ``cursor`` are unknown.
+    /// Whether the call had no cursor or an unusable one, or the caller's rights have changed.
     package let mustReadAgain: Bool
+    /// The fingerprint of the caller's rights. It comes with ``mustReadAgain``, if the call had one.
+    let rights: String?
 
     /// Fails unless every change can be parsed, since the cursor would skip the unparsed ones.
     init?(_ members: JSONValue) {
@@ -73,6 +75,7 @@ package struct ChangePage: Sendable {
             members.list("Changes").map { SecretChange($0, of: .secret) }
             + members.list("ParameterChanges").map { SecretChange($0, of: .parameter) }
         self.cursor = cursor
+        rights = members["Rights"]?.text
         changes = entries.compactMap { $0 }
         mustReadAgain = if case .bool(true)? = members["ReadAgain"] { true } else { false }
         guard changes.count == entries.count else { return nil }

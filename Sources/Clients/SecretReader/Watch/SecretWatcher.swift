@@ -11,8 +11,7 @@ package struct SecretWatcher: Sendable {
         case readAgain
     }
 
-    /// The cluster does not push changes made while the client had no access to the secret. An infrequent poll catches
-    /// those.
+    /// An infrequent poll catches what the cluster does not push, such as a change of a KMS key's policy.
     private static let pollIntervalWhileWatching = Swift.Duration.seconds(15 * 60)
 
     private let pollInterval: Swift.Duration
@@ -28,6 +27,7 @@ package struct SecretWatcher: Sendable {
         self.pollInterval = pollInterval
         self.logger = logger
         self.client = WatchClient(targets, after: nil, client: client, logger: logger)
+        self.client.rights = "unknown"
     }
 
     /// Waits for the next event. No event is repeated: a caller whose read fails retries that read itself.

@@ -17,6 +17,8 @@ package struct WatchClient: Sendable {
     private let targets: WatchTargets
     private var client: APIClient
     private var cursor: String?
+    /// If set, the cluster answers `ReadAgain`, with a new value, when this does not match the caller's rights.
+    var rights: String?
     /// Whether the last call got a response. If not, the next call does not long-poll, so that the caller learns at
     /// once that the cluster is back.
     private var isNodeAnswering = false
@@ -59,6 +61,7 @@ package struct WatchClient: Sendable {
             ]
             for (name, list) in lists where !list.isEmpty { json.array(name, list) { $0.string($1) } }
             json.member("Cursor", ifPresent: cursor)
+            json.member("Rights", ifPresent: rights)
         }
         // The key may be replaced by one that has the permission.
         if answer.status != 200 { await client.close() }
@@ -69,6 +72,7 @@ package struct WatchClient: Sendable {
         // loop ends.
         if page.isEmpty, wait > 0 { try? await Task.sleep(until: start + Self.emptyPollInterval) }
         cursor = page.cursor
+        rights = page.rights ?? rights
         isNodeAnswering = true
         return page
     }

@@ -1,4 +1,5 @@
 package import Access
+internal import Crypto
 package import Identities
 package import Policies
 package import State
@@ -43,6 +44,18 @@ package final class CallerPermissions: Sendable {
         self.arn = arn
         self.basis = basis
         self.sourceAccountBasis = sourceAccountBasis
+    }
+
+    /// Changes with the caller's own policies, grants, name and tags, and is the same on every node and in the next
+    /// session.
+    ///
+    /// - Parameter now: An expired grant's policy stays the same, but allows nothing.
+    package func fingerprint(at now: Timestamp) -> String {
+        let sets = [policies.identity, policies.permissionsBoundary, policies.session]
+        let sums = sets.map { $0.map { String($0.policies.reduce(0) { $0 &+ $1.fingerprint }) } ?? "" }
+        let expiredCount = grants?.active.count { $0.grant.hasExpired(at: now.millisecondsSince1970 / 1_000) } ?? 0
+        let parts = sums + [arn, String(expiredCount)] + tags.map { "\($0)=\($1)" }.sorted()
+        return SHA256.hash(Array(parts.joined(separator: "\n").utf8).span.bytes).hex
     }
 }
 

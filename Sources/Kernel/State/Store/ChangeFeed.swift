@@ -50,6 +50,9 @@ package final class ChangeFeed: Sendable {
     /// ``tick()`` without subscribers.
     static let idleTicksMax = 60
 
+    /// Each may hold a resource policy of 20 KB.
+    private static let formerStatesMax = 512
+
     package struct Subscription: Hashable, Sendable {
         fileprivate let number: UInt64
     }
@@ -80,6 +83,8 @@ package final class ChangeFeed: Sendable {
         /// `changes` is complete after this log index. Nil while the feed is not recording.
         var completeAfterIndex: UInt64?
         var lastIndex: UInt64 = 0
+        /// Resources as they were before the log entry that may have changed who can read them. Oldest first.
+        var formerStates: [(index: UInt64, state: any ChangedResource)] = []
 
         func changes(after position: UInt64) -> ArraySlice<(index: UInt64, resource: ResourceKey)> {
             changes[(changes.lastIndex { $0.index <= position }.map { $0 + 1 } ?? 0)...]
@@ -124,11 +129,21 @@ package final class ChangeFeed: Sendable {
         for wake in wakeHandlers { wake(ChangeNotice(unchangedUpToIndex: index - 1, index: index)) }
     }
 
+    /// Remembers a resource before the log entry at `index` changes its policy or tags, so that a watcher who loses
+    /// access can be told. `load` runs only while the feed records, so its failure must not affect the entry.
+    package func recordFormerState<Change: ChangedResource>(at index: UInt64, _ load: () throws -> Change?) {
+        guard state.withLock({ $0.completeAfterIndex != nil }), let former = try? load() else { return }
+        state.withLock { state in
+            if state.formerStates.count == Self.formerStatesMax { state.formerStates.removeFirst() }
+            state.formerStates.append((index, former))
+        }
+    }
+
     /// Records that any resource may have changed at this log index.
     func invalidateAll(at index: UInt64) {
         let pendingWaits = state.withLock { state in
             state.lastIndex = index
-            state.changes = []
+            (state.changes, state.formerStates) = ([], [])
             state.completeAfterIndex = state.completeAfterIndex.map { _ in index }
             return Array(state.subscribers.keys).compactMap { state.subscribers[$0]?.pendingWait.take() }
         }
@@ -212,6 +227,12 @@ package final class ChangeFeed: Sendable {
         return changes.map { Set($0.lazy.map(\.resource).filter(filter.matches)) }
     }
 
+    /// Returns what ``recordFormerState(at:_:)`` still has of a changed resource, from the entries after `position`.
+    package func formerStates<Change: ChangedResource>(of change: Change, after position: UInt64) -> [Change] {
+        state.withLock(\.formerStates).compactMap { $0.index > position ? $0.state as? Change : nil }
+            .filter { $0.resource == change.resource }
+    }
+
     /// Evicts idle entries from the catch-up cache, and stops recording once there have been no subscribers for
     /// ``idleTicksMax`` calls. Call it about once a second.
     package func tick() {
@@ -221,7 +242,7 @@ package final class ChangeFeed: Sendable {
             state.idleTicks += 1
             if state.idleTicks >= Self.idleTicksMax {
                 state.completeAfterIndex = nil
-                state.changes = []
+                (state.changes, state.formerStates) = ([], [])
             }
         }
     }

@@ -15,12 +15,14 @@ extension Transition {
     }
 
     mutating func tagResource(_ secret: SecretReference, _ tags: [Tag], in txn: inout WriteTransaction) throws -> Outcome {
+        recordFormerState(of: SecretKey(account: mutation.account, name: secret.name), in: txn)
         let outcome = try change(secret, in: &txn) { record throws(StoreFailure) in try record.add(tags) }
         try resourcePolicyOrTagsChanged(in: &txn)
         return outcome
     }
 
     mutating func untagResource(_ secret: SecretReference, _ keys: [TagKey], in txn: inout WriteTransaction) throws -> Outcome {
+        recordFormerState(of: SecretKey(account: mutation.account, name: secret.name), in: txn)
         let outcome = try change(secret, in: &txn) { $0.removeTags(keys) }
         try resourcePolicyOrTagsChanged(in: &txn)
         return outcome
@@ -53,6 +55,7 @@ extension Transition {
             let key = StateKeys.number(record.number)
             if try tables.policies.raw.contains(key.span.bytes, in: txn) { throw StoreFailure.accessChanged }
         }
+        recordFormerState(of: record.key, in: txn)
         try seal(tables.policies, key: StateKeys.number(record.number).span.bytes, plaintext: policy.utf8.span.bytes, in: &txn)
         try resourcePolicyOrTagsChanged(in: &txn)
         return try touch(record, in: &txn)
@@ -62,6 +65,7 @@ extension Transition {
         let record = try requireLiveSecret(secret, in: txn)
         let key = StateKeys.number(record.number)
         guard try tables.policies.raw.contains(key.span.bytes, in: txn) else { return .secret(arn(record)) }
+        recordFormerState(of: record.key, in: txn)
         try delete(tables.policies, key: key.span.bytes, in: &txn)
         try resourcePolicyOrTagsChanged(in: &txn)
         return try touch(record, in: &txn)
