@@ -19,6 +19,7 @@ struct AgentLoop: Sendable {
 
     private let configuration: AgentConfiguration
     private let servedCredentials: ServedCredentials
+    private let holds: FileHolds
     private let systemd: SystemdNotifier
     private let logger: Logger
     private var client: APIClient
@@ -35,22 +36,28 @@ struct AgentLoop: Sendable {
     /// access to the secret.
     private var contents: [OutputFile: SecretBytes] = [:]
     private var reloadSchedule = RetrySchedule(nextRunAt: .now)
+    private var hasReloadFailed = false
 
     /// - Parameter fileUpdater: The updater that the previous run returned.
     init(
         _ configuration: AgentConfiguration, servedCredentials: ServedCredentials, fileUpdater: FileUpdater,
-        systemd: SystemdNotifier, logger: Logger
+        holds: FileHolds, systemd: SystemdNotifier, logger: Logger
     ) {
         self.configuration = configuration
         self.servedCredentials = servedCredentials
+        self.holds = holds
         self.systemd = systemd
         self.logger = logger
-        client = configuration.client.signing {
-            servedCredentials.current
-        } onSessionReplaced: { credentials in
-            servedCredentials.replace(with: credentials)
-            logger.notice("have new credentials", metadata: credentials.logMetadata)
+        func signing(_ client: APIClient) -> APIClient {
+            client.signing {
+                servedCredentials.current
+            } onSessionReplaced: { credentials in
+                servedCredentials.replace(with: credentials)
+                logger.notice("have new credentials", metadata: credentials.logMetadata)
+            }
         }
+        client = signing(configuration.client)
+        holds.holder.use(signing(Holder.client(configuration.settings)))
         self.fileUpdater = fileUpdater
         client.logger = logger
     }
@@ -81,7 +88,11 @@ struct AgentLoop: Sendable {
             }
             // Report first, since the reload command may wait for a unit that systemd starts after the agent.
             if !Task.isCancelled { reportToSystemd() }
-            if fileUpdater.needsReload, reloadSchedule.nextRunAt <= .now { await reloadApplication(reloadAction) }
+            updateHold()
+            if fileUpdater.needsReload, reloadSchedule.nextRunAt <= .now {
+                await reloadApplication(reloadAction)
+                updateHold()
+            }
             var nextWakeUp = min(renewalSchedule.nextRunAt, .now + Self.sleepMax)
             if !managedFiles.isEmpty, servedCredentials.current != nil {
                 nextWakeUp = min(
@@ -97,6 +108,12 @@ struct AgentLoop: Sendable {
         await watchTask?.value
         await monitorTask?.value
         return fileUpdater
+    }
+
+    private func updateHold() {
+        holds.holder.setFollowsAtOnce(
+            agentSettings.reload.isConfigured && !hasReloadFailed && failedFiles.isEmpty)
+        holds.update(paths: Set(agentSettings.files.map(\.file.path)), needsReload: fileUpdater.needsReload)
     }
 
     private var refreshInterval: Swift.Duration { .seconds(agentSettings.refreshSeconds ?? Self.refreshSecondsDefault) }
@@ -220,6 +237,8 @@ struct AgentLoop: Sendable {
                 let isWritten = try fileUpdater.update(
                     content, in: managed.file, at: location, reload: reloadAction, logger: logger)
                 contents[managed.file] = content
+                let path = managed.file.path
+                holds.record(fetchedVersions.logins(in: content, named: path, from: managed.references), in: path)
                 guard isWritten else { continue }
                 managed.logWrite(from: fetchedVersions, to: logger)
                 // Retry a failing reload immediately, since the new value may fix it.
@@ -253,7 +272,9 @@ struct AgentLoop: Sendable {
         do throws(ClientFailure) {
             try await fileUpdater.runPendingReload(reloadAction, logger: logger)
             reloadSchedule = RetrySchedule(nextRunAt: .now)
+            hasReloadFailed = false
         } catch {
+            hasReloadFailed = true
             reloadSchedule.recordFailure(at: .now, jitter: .random(in: 0...1))
             logFailure("the application was not told of new values; retrying", error)
         }

@@ -49,10 +49,12 @@ struct AgentProcess {
         }
         var configuration = initialConfiguration
         var fileUpdater = FileUpdater()
+        let holds = FileHolds(configuration.settings)
         let systemd = SystemdNotifier(logger: logger)
         while !process.isStopping {
             let agentLoop = AgentLoop(
-                configuration, servedCredentials: servedCredentials, fileUpdater: fileUpdater, systemd: systemd,
+                configuration, servedCredentials: servedCredentials, fileUpdater: fileUpdater, holds: holds,
+                systemd: systemd,
                 logger: logger)
             fileUpdater = await withTaskGroup(of: FileUpdater.self) { [fileUpdater] group in
                 group.addTask {
