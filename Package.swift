@@ -205,6 +205,7 @@ let package = Package(
             module("SecretsManager", on: ["Replicas"]),
             module("ParameterStore", on: ["CPCRE2", "Secrets"]),
             module("Watch", on: ["Operator"], small),
+            module("Holds", on: ["ParameterStore"], small),
             module("Audit", on: ["ParameterStore", "S3"], small),
             module("Backups", on: ["ParameterStore", "Replicas", "S3", "Seals"], small),
             module("SignIn", on: ["Providers"], small),
@@ -229,7 +230,7 @@ let package = Package(
             module("Dev", on: ["Operator", "Runner"], unoptimized),
             module("EntryPoint", on: ["Everyday", "Launcher"], small),
             program(
-                "conclave", on: ["Agent", "Apply", "Backups", "CMalloc", "Console", "Dev", "EntryPoint", "Explain", "Exposure", "Import", "Kubernetes", "Login", "Notifications", "Regions", "Watch"], unoptimized),
+                "conclave", on: ["Agent", "Apply", "Backups", "CMalloc", "Console", "Dev", "EntryPoint", "Explain", "Exposure", "Holds", "Import", "Kubernetes", "Login", "Notifications", "Regions", "Watch"], unoptimized),
             program("conclave-client", on: ["AccessRequestClient", "Agent", "CStaticStartup", "EntryPoint", "Import", "Login"], unoptimized, linker: staticExecutable),
             // A program of its own, so that no node links a database's library.
             program("conclave-database", on: ["CLinux", "CMariaDB", "COpenSSL", "CPostgreSQL", "Encodings"] + onlyPinned, unoptimized),

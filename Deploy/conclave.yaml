@@ -103,6 +103,9 @@ data-dir: /var/lib/conclave
 # true lets rotation schedules count in seconds: for trials.
 #short-schedules: false
 
+# For trials: how often running programs renew their holds on logins.
+#hold-renew-seconds: 20
+
 # Whether this node records its calls, in audit/ of the data directory. Leave it unset, and the node follows 'conclave audit enable' and 'disable'.
 #audit: true
 

@@ -44,7 +44,7 @@ package struct AuditCapability: Capability, RemovalObserver {
             GetAuditOverviewRequest.self, ListSecretSummariesRequest.self, ListParameterSummariesRequest.self,
             ReadTrailRequest.self, FindRegionGapsRequest.self, GetTrailSettingRequest.self,
             BeginAuditRepairRequest.self, RebuildAuditFileRequest.self, AcceptAuditLossRequest.self,
-            SetAuditSwitchRequest.self, AwaitAuditSwitchRequest.self,
+            SetAuditSwitchRequest.self, AwaitAuditSwitchRequest.self, ListHoldersRequest.self,
         ]
     }
 

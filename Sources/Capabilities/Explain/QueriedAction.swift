@@ -137,8 +137,9 @@ struct QueriedAction {
             ? "secretsmanager:\(GetSecretValue.name)" : additionalAction
     }
     /// Whether only callers with a long-term access key can perform the action.
-    var needsLongTermKey: Bool { needsNoPermission || operation is GetFederationToken.Type }
-    var needsNoPermission: Bool { operation is GetSessionToken.Type || operation is GetConsoleSession.Type }
+    var needsLongTermKey: Bool { opensOwnSession || operation is GetFederationToken.Type }
+    var needsNoPermission: Bool { opensOwnSession || action.name == "secretsmanager:HoldSecrets" }
+    private var opensOwnSession: Bool { operation is GetSessionToken.Type || operation is GetConsoleSession.Type }
     /// Whether only an explicit Deny refuses the action. Most of these authorize their results secret by secret.
     var isAllowedUnlessDenied: Bool {
         [

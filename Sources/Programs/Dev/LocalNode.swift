@@ -29,7 +29,8 @@ struct LocalNode: Sendable {
     /// The variables that are safe to inherit, because they cannot point a node at another node's files or addresses.
     private static let safeVariables = Set(
         [
-            "audit", "connections-max", "event-loops", "log-level", "requests-per-second-max", "reserve-free-bytes",
+            "audit", "connections-max", "event-loops", "hold-renew-seconds", "log-level", "requests-per-second-max",
+            "reserve-free-bytes",
             "shutdown-grace-seconds",
             "tls-names", "watchers-max",
         ].map(EnvironmentVariables.name))

@@ -8,6 +8,7 @@ internal import Backups
 internal import Console
 internal import Explain
 internal import Exposure
+internal import Holds
 internal import IAM
 internal import KMS
 internal import Kubernetes
@@ -42,6 +43,7 @@ extension Conclave: Program, SecretObserverProvider, ParameterObserverProvider, 
             SecretsManagerCapability.self,
             ParameterStoreCapability<Conclave>.self,
             WatchCapability<Conclave>.self,
+            HoldsCapability.self,
             BackupsCapability<Conclave>.self,
             RecoveryCapability<Conclave>.self,
             SignInCapability.self,

@@ -79,6 +79,13 @@ package struct AuditClient: ClusterTrails {
         }
     }
 
+    func send(_ request: ListHoldersRequest) async throws -> ListHoldersRequest.Answer {
+        switch transport {
+        case .inProcess(let node): try await request.answer(on: node)
+        case .socket(let node): try await runBlocking { try node.send(request) }
+        }
+    }
+
     /// Notices to include in the first page of each response.
     var notices: [String] {
         trailSetting.isOff

@@ -12,6 +12,8 @@ package struct SecretUsage: AsyncParsableCommand {
         var until: String?
         /// Nil for a complete report that is no review.
         var isComplete: Bool?
+        /// False if holders may be missing; otherwise nil.
+        var holdersComplete: Bool?
         var secrets: [SecretUsageSummary] = []
     }
 
@@ -19,7 +21,8 @@ package struct SecretUsage: AsyncParsableCommand {
         commandName: "usage",
         abstract: "Show who has read which secrets and parameters, by the audit trail.",
         discussion: """
-            With a secret: who has read which of its versions, and so who must read it again after a rotation.
+            With a secret: who has read which of its versions, and so who must read it again after a rotation, \
+            and which running programs hold it.
 
             Example:
               conclave secret usage 'prod/payments/*' --days 7
@@ -45,7 +48,7 @@ package struct SecretUsage: AsyncParsableCommand {
     @Flag(help: "List every reader of each secret, and not only the last.")
     var readers = false
 
-    @Flag(help: "Only the secrets that nobody has read in that time.")
+    @Flag(help: "Only the secrets that nobody has read in that time, and that no running program holds.")
     var unused = false
 
     @Option(help: "Only the secrets that this person, user, role or access key has read. Can be repeated.")
@@ -108,6 +111,10 @@ package struct SecretUsage: AsyncParsableCommand {
             ?? (days == 1 ? "in the last day" : "in the last \(days ?? 30) days")
         // The rows of a complete CSV file have no place for the period.
         if format == .csv { FileHandles.printToStandardError("Reads \(periodText).") }
+        if report.holdersComplete == false, format == .text, unused || !hasPattern && !readers {
+            FileHandles.printToStandardError(
+                "Holders may be missing, since a node has just restarted or does not answer. Try again in a minute.")
+        }
         let reasons = reader.isIncomplete ? reader.reportedSentences : []
         FileHandles.print(output(report, period: periodText, incompleteReasons: reasons, asOneTable: hasPattern))
         try reader.throwIfIncomplete()
@@ -130,6 +137,7 @@ package struct SecretUsage: AsyncParsableCommand {
             reader.reportGaps(page.gaps)
             hasRegionGap = hasRegionGap || page.gaps.regions != nil
             secrets += page.secrets
+            if page.holdersComplete == false { report.holdersComplete = false }
             for var reads in page.reads {
                 let key = [reads.version, reads.reader]
                 if let previousReads = readTotals[reads.secret]?[key] {

@@ -19,17 +19,21 @@ struct SecretUsageSummary: Encodable {
     /// replicated state.
     let lastRead: String?
     /// True only if the replicated state shows no recent read either: it also knows of reads whose audit records were
-    /// deleted. False if another region may have served a read.
+    /// deleted. False if another region may have served a read, or a running program holds the value.
     let unused: Bool
     /// Sorted newest first.
     let readings: [Reading]
     let readers: [String]
     /// Readers that have not read the current version (AWSCURRENT). Empty for a parameter.
     let behind: [String]
+    let holders: [SecretHolder]?
+    let holderCount: Int?
     /// Whether another region may have served reads that are not counted.
     let hasRegionGap: Bool
 
-    private enum CodingKeys: CodingKey { case arn, account, name, deleted, lastRead, unused, readings, readers, behind }
+    private enum CodingKeys: CodingKey {
+        case arn, account, name, deleted, lastRead, unused, readings, readers, behind, holders, holderCount
+    }
 
     /// Compares times as strings, which is safe because they all have the same format.
     init(
@@ -39,6 +43,8 @@ struct SecretUsageSummary: Encodable {
         arn = secret.arn
         account = secret.account
         name = secret.name
+        holders = secret.holders
+        holderCount = secret.holderCount
         readings = readTotals.sorted { ($0.lastRead, $0.reader, $0.version) > ($1.lastRead, $1.reader, $1.version) }.map
         {
             Reading(
@@ -46,7 +52,9 @@ struct SecretUsageSummary: Encodable {
                 lastRead: $0.lastRead)
         }
         lastRead = readings.first?.lastRead ?? secret.lastReadOn
-        unused = !hasRegionGap && readTotals.isEmpty && secret.lastReadOn.map { $0 < since.prefix(10) } ?? true
+        unused =
+            !hasRegionGap && holders == nil && readTotals.isEmpty
+            && secret.lastReadOn.map { $0 < since.prefix(10) } ?? true
         readers = Set(readings.map(\.reader)).sorted()
         let current = readings.filter { $0.labels.contains("AWSCURRENT") }.map(\.reader)
         behind = NameSelection(name).isForParameters ? [] : Set(readers).subtracting(current).sorted()
@@ -93,6 +101,15 @@ struct SecretUsageSummary: Encodable {
 
     /// - Parameter period: Completes "No read is on record".
     func text(period: String) -> String {
+        guard let holders, let holderCount else { return readsText(period: period) }
+        let rows = holders.map { [$0.host, $0.program, $0.caller, $0.version, "\($0.count)"] }
+        let unlistedCount = holderCount - holders.reduce(0) { $0 + $1.count }
+        return readsText(period: period) + "\nRunning programs hold it:\n"
+            + TextTable.text(["HOST", "PROGRAM", "CALLER", "VERSION", "PROCESSES"], rows)
+            + (unlistedCount > 0 ? "and \(unlistedCount) more\n" : "")
+    }
+
+    private func readsText(period: String) -> String {
         guard !readings.isEmpty else {
             return "\(arn)\nNo read is on record \(period). Last read: \(lastReadText).\n"
         }

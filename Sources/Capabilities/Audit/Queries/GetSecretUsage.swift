@@ -19,6 +19,9 @@ struct GetSecretUsage: TrailAdminQuery {
         let lastReadOn: String?
         /// Staging labels by version ID.
         let labels: [String: [String]]
+        /// The first of them; nil if there are none, as is ``holderCount``, the number of their processes.
+        var holders: [SecretHolder]?
+        var holderCount: Int?
     }
 
     struct Reads: Codable, Sendable {
@@ -37,6 +40,8 @@ struct GetSecretUsage: TrailAdminQuery {
         var until: String?
         var secrets: [Secret] = []
         var reads: [Reads] = []
+        /// False if holders may be missing. Only on pages with ``secrets``.
+        var holdersComplete: Bool?
         var gaps = TrailGaps()
         var nextToken: String?
     }
@@ -97,6 +102,7 @@ struct GetSecretUsage: TrailAdminQuery {
             page.secrets = try await cursor.nextSecretsPage(
                 of: client, parameterPrefix: selection.isForParameters ? selection.prefix : nil, for: viewer
             ) { selection.matches(arn: $0.arn) }.map(Secret.init)
+            if !page.secrets.isEmpty { await addHolders(to: &page, for: viewer, from: client) }
             if let secret, cursor.secrets == nil, !cursor.hasSecret, includeDeleted != true {
                 throw CommandFailure(
                     "there is no \(selection.noun) '\(secret)'; 'conclave audit search --secret' finds deleted ones, too"
@@ -114,6 +120,18 @@ struct GetSecretUsage: TrailAdminQuery {
         }
         page.nextToken = cursor.nextToken
         return page
+    }
+
+    private func addHolders(to page: inout Answer, for viewer: Viewer, from client: AuditClient) async {
+        // A node that does not serve clients still has its trail.
+        let found = try? await client.send(ListHoldersRequest(isLaterPage: nextToken != nil))
+        page.holdersComplete = found?.isComplete ?? false
+        let holdersByARN = Dictionary((found?.items ?? []).map { ($0.arn, $0.holders) }, uniquingKeysWith: +)
+        for (index, secret) in page.secrets.enumerated() {
+            guard let holders = holdersByARN[secret.arn] else { continue }
+            page.secrets[index].holders = holders.prefix(SecretHolder.listedMax).map { $0.shown(to: viewer) }
+            page.secrets[index].holderCount = holders.reduce(0) { $0 + $1.count }
+        }
     }
 
     private func firstCursor(_ client: AuditClient) throws -> TallyCursor {

@@ -1,4 +1,5 @@
 package import API
+internal import KMS
 internal import LMDB
 internal import State
 
@@ -9,6 +10,23 @@ extension Call {
         // Disables auditing, since the caller receives no value.
         call.state.audit = nil
         return (try? ParameterReader(call, permissions).canDecrypt(id)) == true
+    }
+
+    /// Whether the caller may read the parameter and use the key of its current version. It decrypts no value.
+    package func mayReadCurrentValue(of id: ParameterID, by permissions: CallerPermissions) throws(APIError) -> Bool {
+        let reader = ParameterReader(self, permissions)
+        let parameters = store.parameters
+        let found: (ParameterVersion?, ParameterAccessAttributes)? = try reader.query { txn in
+            guard let record = try parameters.parameter(id, in: txn) else { return nil }
+            let version = try parameters.version(record.retainedVersions.upperBound, of: record, in: txn)
+            return (version, try parameters.accessAttributes(of: record, in: txn))
+        }
+        guard let (version, attributes) = found, try reader.canRead(id, attributes) else { return false }
+        guard let version, let generation = version.value.generation else { return true }
+        let material = try? material(
+            of: .key(generation.key), generation, for: .decrypt, parameter: id.arn(in: services.scope),
+            primaryRegion: attributes.primaryRegion, keyName: version.settings.keyID, permissions)
+        return material != nil
     }
 }
 

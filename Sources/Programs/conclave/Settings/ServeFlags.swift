@@ -117,6 +117,13 @@ struct ServeFlags: ParsableArguments {
             """)
     var shortSchedules: String?
 
+    @Option(
+        help: """
+            For trials: how often running programs renew their holds on logins, 1 to 60. A hold lapses after three \
+            periods. Use the same on all nodes. (default: 20)
+            """)
+    var holdRenewSeconds: String?
+
     @Option(help: "trace, debug, info, notice, warning, error or critical. (default: info)")
     var logLevel: String?
 
