@@ -34,6 +34,11 @@ package struct RotationWaiter {
             + refusalAdvice(for: secret, rollbackVersion: status["RollbackVersionId"]?.text)
     }
 
+    /// Whether DescribeRotation's response says that no rotation of the secret may run.
+    package static func isHeldBack(_ status: JSONValue) -> Bool {
+        ["ClusterPaused", "AwaitedStandby", "SwitchingOver"].contains { status[$0] != nil }
+    }
+
     /// Says how to repair a current login that the database refuses.
     package static func refusalAdvice(for secret: String, rollbackVersion: String?) -> String {
         let repair =
@@ -118,7 +123,7 @@ package struct RotationWaiter {
     }
 
     /// Takes the notes from the last attempt, which has repeated every step.
-    private func notes(of version: String, in status: JSONValue) -> String? {
+    package func notes(of version: String, in status: JSONValue) -> String? {
         let steps = status.list("Events").filter { $0["VersionId"]?.text == version && $0["Kind"]?.text == "stepDone" }
         let start = steps.lastIndex { $0["Step"]?.text == "createSecret" } ?? 0
         var notes = StepNotes(ofSteps: steps[start...].map { StepReport(event: $0).notes })
@@ -169,7 +174,7 @@ package struct RotationWaiter {
                 "the rotation was turned off midway; 'conclave secret rotate \(secret)\(ConnectionFlags().suffix)' finishes it"
             )
         }
-        guard ["ClusterPaused", "AwaitedStandby", "SwitchingOver"].allSatisfy({ status[$0] == nil }) else {
+        guard !Self.isHeldBack(status) else {
             throw ClientFailure("the cluster is holding the rotation back; \(showCommand) says why")
         }
         return false

@@ -81,7 +81,7 @@ package struct CommandIntent: Encodable, Sendable {
             [
                 "operator find-value": "Find the secrets and parameters that hold the value.",
                 "secret usage": "See who has read a secret.",
-                "secret rotate": "Replace its value.",
+                "secret rotate": "With --end-previous, replace its value and end the leaked login.",
                 "access offboard": "End the access of a person who knows it.",
                 "access key revoke": "Deactivate a leaked application token or access key.",
             ]),

@@ -66,7 +66,11 @@ package enum RotateSecret: SecretOperation {
                 let start = try call.requireOwnLogin(of: record, by: function).flatMap {
                     _ throws(APIError) -> Reply<RotationCommand.Start> in
                     if let request = input.ending {
-                        return .now(.init(request, orToken: token, at: try call.store.runQuery { try $0.level() }))
+                        let level = try call.store.runQuery { try $0.level() }
+                        guard let start = RotationCommand.Start(request, orToken: token, at: level) else {
+                            throw APIError(.invalidRequest, LoginEnding.upgradeAdvice)
+                        }
+                        return .now(start)
                     }
                     return input.rotatesImmediately == false
                         ? try call.copyOfCurrentValue(of: record).map { .later(copy: $0) } : .now(.now(token: token))

@@ -22,6 +22,9 @@ package struct LoginEnding: Equatable, Sendable {
         }
     }
 
+    package static let upgradeAdvice =
+        "Until the upgrade of all nodes is finished, no rotation can wait for applications. Run 'conclave secret rotate' "
+        + "without --end-previous, and again once they have the new login."
     package static let leaverCountMax = 20
     fileprivate static let leaverBytesMax = 1_024
 

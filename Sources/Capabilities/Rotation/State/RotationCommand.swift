@@ -40,9 +40,11 @@ package enum RotationCommand: Equatable, Sendable {
         /// Leaves it to the scheduler to rotate until a login has ended. Since `.v0_14`.
         case ending(LoginEnding.Request)
 
-        /// Below level `.v0_14`, a request that names the current login starts one plain rotation instead.
-        package init(_ request: LoginEnding.Request, orToken token: VersionID, at level: FeatureLevel) {
-            self = level < .v0_14 && request.oldLogin == .current ? .now(token: token) : .ending(request)
+        /// Below level `.v0_14`, a request that names the current login starts one plain rotation instead, and any
+        /// other fails.
+        package init?(_ request: LoginEnding.Request, orToken token: VersionID, at level: FeatureLevel) {
+            guard level >= .v0_14 || request.oldLogin == .current else { return nil }
+            self = level >= .v0_14 ? .ending(request) : .now(token: token)
         }
     }
 }

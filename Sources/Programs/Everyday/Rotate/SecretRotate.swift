@@ -20,9 +20,12 @@ struct SecretRotate: AsyncParsableCommand {
             The rotation is then bound to that server and user. If the secret names others later, the command shows \
             a new plan, which --yes confirms only together with --host or --user.
 
-            The command refuses to end a copy of the login in another secret. After a leak, --force rotates at once, \
-            and names the copies that stop working. With alternating users, Valkey or Redis, the leaked login works \
-            until you rotate a second time.
+            The command refuses to end a login that a running program holds, or that another secret has a copy of. \
+            --force rotates anyway, and names them.
+
+            With alternating users, Valkey or Redis, the previous login works until the next rotation. After a leak, \
+            --end-previous rotates, waits until the applications have moved, and rotates again. It does not wait for \
+            people, CI jobs or revoked keys. With --force it waits for nobody.
 
             With one user, logins fail until the application has read the new password; --admin avoids that. If a \
             rotation is unfinished, this command retries and finishes that one. The schedule, its window, the function \
@@ -30,8 +33,8 @@ struct SecretRotate: AsyncParsableCommand {
 
             A personal login holds JSON like {"username": "alice"}. Its first rotation needs both --function and --every.
 
-            The exit status is 0 once the new value is current. Once the rotation has begun, the cluster keeps trying \
-            after a failure, a timeout or Ctrl-C.
+            The exit status is 0 once the new value is current, and with --end-previous once the old login has ended. \
+            Once the rotation has begun, the cluster keeps trying after a failure, a timeout or Ctrl-C.
 
             Example:
               conclave secret rotate prod/shop/DATABASE_URL --every 30d --admin prod/dba/keeper
@@ -45,6 +48,8 @@ struct SecretRotate: AsyncParsableCommand {
         let versionId: String
         let function: String?
         let nextRotation: String?
+        /// Whether the login from before the command still works; nil if that is unknown.
+        let oldLoginWorks: Bool?
     }
 
     @Argument(help: "Name or ARN of the secret; NAME#member for one of several logins in it.", completion: .secretName)
@@ -57,10 +62,15 @@ struct SecretRotate: AsyncParsableCommand {
     var function: String?
 
     @Option(
-        help: .init("How long to wait. (default: \(RotationWaiter.defaultTimeoutSeconds))", valueName: "seconds"))
+        help: .init(
+            "How long to wait. (default: \(RotationWaiter.defaultTimeoutSeconds); with --end-previous, \(EndingWait.defaultTimeoutSeconds))",
+            valueName: "seconds"))
     var timeoutSeconds: String?
 
-    @Flag(help: "Rotate a login that is set up already, although its copies in other secrets stop working.")
+    @Flag(help: "After a leak: rotate until every login that works now has ended.")
+    var endPrevious = false
+
+    @Flag(help: "Rotate although running programs or copies in other secrets lose their login.")
     var force = false
 
     @OptionGroup var reset: ResetOption<Term>
@@ -103,49 +113,48 @@ struct SecretRotate: AsyncParsableCommand {
         Interruption.startDeferring()
         let rules = Schedule.Rules(
             schedule, resetsWindow: reset.contains(.window), stored: metadata.json["RotationRules"])
-        let token: String
+        let answer: JSONValue
+        var token: String
         do {
-            token = try await start(with: function?.arn, rules, &client, functionClient: setup.functionClient)
+            (token, answer) = try await start(with: function?.arn, rules, &client, functionClient: setup.functionClient)
         } catch {
             // The binding may have switched the function already.
             await setup.removeFunction(replacedBy: function)
             throw error
         }
         do {
-            let notes = try await waitForRotation(
-                to: token, by: function?.arn ?? metadata.json["RotationLambdaARN"]?.text, waiter, client,
-                timeoutSeconds: timeoutSeconds)
+            let notes: String?
+            if endPrevious {
+                (token, notes) = try await waitForEnd(
+                    of: metadata.name, answer, waiter, client, timeoutSeconds: timeout)
+            } else {
+                notes = try await waitForRotation(
+                    to: token, by: function?.arn ?? metadata.json["RotationLambdaARN"]?.text, waiter, client,
+                    timeoutSeconds: timeoutSeconds)
+            }
             if let notes { FileHandles.printToStandardError(notes) }
         } catch {
-            FileHandles.printToStandardError(AccessDenial.rewording("Error: \(metadata.name) is not rotated: \(error)"))
+            let problem =
+                endPrevious ? "The old login of \(metadata.name) still works." : "\(metadata.name) is not rotated:"
+            FileHandles.printToStandardError(AccessDenial.rewording("Error: \(problem) \(error)"))
             await setup.removeFunction(replacedBy: function)
             Interruption.exitIfRequested()
             throw ExitCode.failure
         }
         await setup.removeFunction(replacedBy: function)
-        // The rotation has succeeded, whether or not this call does.
+        // The rotation has succeeded, whether or not these calls do.
         let description = try? await client.call("DescribeSecret")
         let version = description.flatMap { PendingRevision.currentVersion(of: token, in: $0) } ?? token
+        let (works, oldLogin) = await reportOldLogin(of: metadata.name, client)
         let outcome = Outcome(
             name: metadata.name, arn: metadata.arn, versionId: version,
-            function: description?["RotationLambdaARN"]?.text, nextRotation: description?.time("NextRotationDate"))
-        if force, await keepsPreviousLogin(outcome.function, setup.functionClient) {
-            FileHandles.printToStandardError(
-                "The previous login may work until the next rotation. If that one has leaked, run this command again.")
-        }
+            function: description?["RotationLambdaARN"]?.text, nextRotation: description?.time("NextRotationDate"),
+            oldLoginWorks: works)
         let next =
             outcome.nextRotation.map { " The next rotation is due by \($0)." }
             ?? (description == nil ? "" : " It has no schedule; --every sets one.")
-        try CommandReport(outcome, text: "Rotated \(outcome.name), version \(version).\(next)\n").print(
+        try CommandReport(outcome, text: "Rotated \(outcome.name), version \(version).\(next)\(oldLogin)\n").print(
             as: options.format)
-    }
-
-    /// True unless the function is known to end the previous value at once.
-    private func keepsPreviousLogin(_ function: String?, _ client: APIClient) async -> Bool {
-        guard let function, let handler = try? await client.configuration(ofFunction: function)?.json?["Handler"]?.text,
-            let kind = BuiltInFunction(handler: handler)
-        else { return true }
-        return kind.takesLoginShape && ![.postgreSQLSingleUser, .mySQLSingleUser].contains(kind)
     }
 
     /// Returns the notes of the rotation's steps.
@@ -186,20 +195,24 @@ struct SecretRotate: AsyncParsableCommand {
             json.member("SecretId", secret.id)
             json.member("ClientRequestToken", token)
             json.member("RotationLambdaARN", ifPresent: function)
+            if endPrevious {
+                json.member("EndPrevious", true)
+                json.member("Force", force)
+            }
             if let schedule { json.object("RotationRules", schedule.write) }
         }
     }
 
-    /// Returns the rotation's token.
+    /// Returns the rotation's token, and RotateSecret's response.
     private func start(
         with function: String?, _ schedule: Schedule.Rules?, _ secret: inout SingleSecretClient,
         functionClient: APIClient
-    ) async throws -> String {
+    ) async throws -> (String, JSONValue) {
         let (client, id) = (secret.client, secret.id)
         let newVersion = UUID().uuidString.lowercased()
         var answer = try await sendRotateSecret(secret, token: newVersion, function: function, schedule: schedule)
         // An unfinished rotation resumes with its own token. Any other invalid request is refused again.
-        if answer.code == "InvalidRequestException" {
+        if answer.code == "InvalidRequestException", !endPrevious {
             let pendingVersion = SecretMetadata(try await secret.call("DescribeSecret")).pendingVersion
             answer = try await sendRotateSecret(
                 secret, token: pendingVersion ?? newVersion, function: function, schedule: schedule)
@@ -221,10 +234,11 @@ struct SecretRotate: AsyncParsableCommand {
                 FileHandles.printToStandardError("Check the name '\(function)': the function may not exist.")
             }
         }
-        let version = try await secret.checkResponse(answer)["VersionId"]?.text ?? newVersion
+        let response = try await secret.checkResponse(answer)
+        let version = response["VersionId"]?.text ?? newVersion
         if version != newVersion {
             FileHandles.printToStandardError("A rotation is under way already, so this command finishes that one.")
         }
-        return version
+        return (version, response)
     }
 }

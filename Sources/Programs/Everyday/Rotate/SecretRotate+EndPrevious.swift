@@ -1,0 +1,87 @@
+internal import AWSClient
+internal import CommandLine
+internal import HTTPClient
+internal import JSON
+internal import RotationClient
+
+/// `secret rotate --end-previous`: the cluster starts the rotations, and the command only watches them.
+extension SecretRotate {
+    /// Returns the token of the last rotation, and the notes of its steps, once the old login has ended.
+    ///
+    /// - Parameter answer: RotateSecret's response.
+    func waitForEnd(
+        of name: String, _ answer: JSONValue, _ waiter: RotationWaiter, _ secret: SingleSecretClient,
+        timeoutSeconds: Int?
+    ) async throws -> (token: String, notes: String?) {
+        guard let requestedAt = answer["EndPreviousDate"]?.seconds else {
+            throw CommandFailure(
+                "A node of an older release has started a single rotation instead. Finish the upgrade, and run this "
+                    + "command again.")
+        }
+        var wait = EndingWait(timeoutSeconds: timeoutSeconds)
+        let start = ContinuousClock.now
+        while true {
+            let status = try await rotationStatus(secret)
+            // An answer from before the request proves nothing.
+            let ending = status?["EndPrevious"].flatMap { $0["RequestDate"]?.seconds ?? 0 >= requestedAt ? $0 : nil }
+            let oldLogin = ending?["OldLogin"]?.text
+            if let status, ending != nil {
+                let lastToken = status.list("Events").last { $0["Kind"]?.text == "succeeded" }?["VersionId"]?.text
+                if oldLogin == "ended" {
+                    return (lastToken ?? "", lastToken.flatMap { waiter.notes(of: $0, in: status) })
+                }
+                guard oldLogin != "givenUp" else { throw CommandFailure("The cluster has given the request up.") }
+                if let token = status["VersionId"]?.text, status.list("Events").last?["Kind"]?.text != "testStarted" {
+                    try await waiter.wait(
+                        for: token, timeoutSeconds: timeoutSeconds ?? RotationWaiter.defaultTimeoutSeconds
+                    ) { Interruption.isRequested }
+                    continue
+                }
+                guard status["State"]?.text != "off", !RotationWaiter.isHeldBack(status) else {
+                    throw CommandFailure(
+                        "Its rotation is off or held back; 'conclave rotation show \(name)\(ConnectionFlags().suffix)' says why."
+                    )
+                }
+            }
+            let obstacles = status.map(RotationObstacles.init) ?? RotationObstacles()
+            guard !Interruption.isRequested, wait.continues(for: name, obstacles) else {
+                throw CommandFailure(EndingWait.advice(for: name, obstacles))
+            }
+            try await Task.sleep(for: min(.milliseconds(100) + (.now - start) / 10, .seconds(1)))
+        }
+    }
+
+    /// Returns whether the login from before the command still works, and a sentence for the result.
+    func reportOldLogin(of name: String, _ secret: SingleSecretClient) async -> (works: Bool?, text: String) {
+        let command = "'conclave secret rotate \(name) --end-previous\(ConnectionFlags().suffix)'"
+        guard let status = try? await rotationStatus(secret, listsDependants: false) else {
+            return endPrevious ? (false, "") : (nil, " A previous login may still work; after a leak, run \(command).")
+        }
+        guard case .bool(let works)? = status["PreviousLoginWorks"] else {
+            return (
+                nil, endPrevious ? " Your function has rotated it twice; check that this has ended the old value." : ""
+            )
+        }
+        if endPrevious { return (false, " The old value no longer works.") }
+        return (works, works ? " The previous login still works; after a leak, run \(command)." : "")
+    }
+
+    /// Returns nil during an election, which the wait outlasts.
+    private func rotationStatus(_ secret: SingleSecretClient, listsDependants: Bool = true) async throws -> JSONValue? {
+        do throws(ClientFailure) {
+            return try await secret.client.call("DescribeRotation", of: "Conclave") { json in
+                json.member("SecretId", secret.id)
+                json.member("ListDependants", listsDependants)
+            }.successBody()
+        } catch {
+            guard error.isRetryable else {
+                throw CommandFailure("The cluster goes on, but cannot be watched: \(error)")
+            }
+            return nil
+        }
+    }
+}
+
+extension JSONValue {
+    fileprivate var seconds: Double? { if case .number(let number) = self { Double(number.text) } else { nil } }
+}
