@@ -43,7 +43,7 @@ struct SelectionOptions: ParsableArguments {
     @Option(help: "Whether --secret and --prefix turn names into upper case, or keep them. (default: upper)")
     var names: VariableRules.Names?
 
-    @Option(help: "Whether a member that is null becomes the text 'null', or is omitted. (default: text)")
+    @Option(help: "Whether a member that is null is omitted, or becomes the text 'null'. (default: omit)")
     var nulls: VariableRules.Nulls?
 
     @Flag(
@@ -66,7 +66,6 @@ struct SelectionOptions: ParsableArguments {
         let outer = EnvironmentMarker.inherited
         let inheritedName = environment == nil && outer?.path == file?.canonicalPath ? outer?.name : nil
         let project = try file?.environment(named: environment ?? inheritedName)
-        if let file, let project, inheritedName != nil { try checkIsUnambiguous(inherited: project, in: file) }
         let selection = try SecretSelection(
             env: env, files: try envFile.map { ($0, try TextFile.read($0)) },
             groups: SecretSelection.groupOptions(secrets: secret, prefixes: prefix, orderedAsIn: CommandLine.arguments),
@@ -76,8 +75,7 @@ struct SelectionOptions: ParsableArguments {
         )
         .withDefaults(project?.options ?? RunOptions())
         var rules = VariableRules(
-            names: options.names, nulls: options.nulls, overridesInherited: options.override ?? false,
-            warnsOfOverrides: override == nil)
+            names: options.names, nulls: options.nulls, overridesInherited: options.override ?? false)
         if let file, let project {
             rules.environment = EnvironmentMarker(name: project.name, path: file.canonicalPath)
             logger.notice("using the environment \(project.name) of \(file.path): \(Self.sourceList(of: project))")
@@ -89,28 +87,8 @@ struct SelectionOptions: ParsableArguments {
             for warning in try project.variables.flatMap({ try $0.check(folders: selection.folders) }) {
                 logger.warning("\(warning)")
             }
-        } else if selection.groups.isEmpty, let unused = try? ProjectFile.find() {
-            logger.warning(
-                "\(unused.path) is not used, so only the named variables are set; give --environment to add the file's")
-        }
-        if let outer, outer.name != project?.name, project != nil || !selection.groups.isEmpty {
-            logger.warning(
-                "the program also inherits the environment \(outer.name) of \(outer.path) from an outer 'conclave run'; give both the same --environment, or start this command outside of the other"
-            )
         }
         return (selection, rules, options.connectionVariables)
-    }
-
-    /// Refuses to choose between an outer run's environment and the file's default while `override` is on for either.
-    /// A script may then expect either one, and either one may be production.
-    private func checkIsUnambiguous(inherited: ProjectFile.Environment, in file: ProjectFile) throws(CommandFailure) {
-        guard let defaultName = file.defaultName, defaultName != inherited.name else { return }
-        let isOnInFile = [inherited, try file.environment(named: nil)].contains { $0.options.override == true }
-        guard override ?? isOnInFile else { return }
-        throw CommandFailure(
-            "the environment is ambiguous: an outer 'conclave run' has chosen \(inherited.name), the default of "
-                + "\(file.path) is \(defaultName), and override is on; "
-                + "give --environment \(inherited.name.asShellWord) or --environment \(defaultName.asShellWord)")
     }
 
     /// Names everything that the environment reads, since the file may select any secret that the user can read.

@@ -23,10 +23,9 @@ struct SecretVariablesTests {
 
     @Test(arguments: [
         "LD_PRELOAD", "ld.preload", "node-options", "https_proxy", "path", "AWS_ENDPOINT_URL_S3", "_java_options",
-        "taken",
     ])
-    func bulkExportSkipsProtectedAndInheritedVariables(name: String) throws {
-        var variables = SecretVariables(inheritedNames: ["TAKEN"])
+    func bulkExportSkipsProtectedVariables(name: String) throws {
+        var variables = SecretVariables(inheritedNames: [])
         try variables.addGroup([entry(name)])
         #expect(variables.values.isEmpty && variables.warnings.count == 1)
     }

@@ -4,6 +4,7 @@ internal import CommandLine
 internal import Crypto
 internal import HTTPClient
 internal import SecretReader
+internal import ValueScanning
 
 /// The variables that come from secrets and the project file, and the rules for adding one.
 struct SecretVariables: Sendable {
@@ -20,8 +21,8 @@ struct SecretVariables: Sendable {
         var isNull = false
         /// The secret or parameter, if it was found by listing a folder or a path.
         var listedSource: ValueReference.Source?
-        /// The reference with which `--env` reads a listed secret or a member.
-        var envReference: ValueReference?
+        /// All that the value is made from.
+        var references: [ValueReference] = []
         var kind = Kind.explicit
         /// The secrets and parameters from which the value comes.
         var sourceARNs: Set<String> = []
@@ -30,6 +31,8 @@ struct SecretVariables: Sendable {
         /// The source of the value, if the user has chosen another name for it.
         var reference: ValueReference?
 
+        /// The reference with which `--env` would read the same value.
+        var soleReference: ValueReference? { kind == .projectVariable ? reference : references.first }
         var isLiteral: Bool { kind == .projectVariable && substitutedValues.isEmpty }
 
         /// Returns the value and then its parts, or nil for a literal.
@@ -47,38 +50,53 @@ struct SecretVariables: Sendable {
     /// What `--mask` considers for each variable: its value, and then its parts. A literal has no entry.
     private(set) var maskedValues: [String: [NamedValue]] = [:]
     var warnings: [String] = []
-    /// The variables for which a project's later folder replaces an earlier folder, or a later secret an earlier one.
+    /// The variables for which one source of a project replaces another.
     private(set) var layeredNames: Set<String> = []
-    /// The entry with the highest precedence for each variable.
-    private var winners: [String: Entry] = [:]
+    /// Every entry with its variable, from the highest precedence to the lowest.
+    private(set) var offers: [(name: String, entry: Entry)] = []
+    /// The entry with the highest precedence for each variable. Without a value, it has yielded to an inherited one.
+    private(set) var winners: [String: Entry] = [:]
     /// The variables for which a group has a value, even if that value is left out.
     private var groupNames: Set<String> = []
     /// The listed secret or parameter behind each variable that has one.
     private(set) var listedSources: [String: ValueReference.Source] = [:]
-    /// The names of the variables that the program inherits.
+    /// The inherited variables that were copies of a rotating login, and now follow their secrets.
+    private(set) var followedNames: Set<String> = []
+    let outerRun = OuterRun()
+    /// The inherited variables that an outer `conclave run` has set.
+    let outerNames: Set<String>
+    /// Those of ``outerNames`` that the program must not inherit.
+    var hiddenNames: Set<String> = []
+    /// The other inherited variables, which somebody has set on purpose.
     private let inheritedNames: Set<String>
     private let rules: VariableRules
 
     init(inheritedNames: Set<String>, rules: VariableRules = VariableRules()) {
-        self.inheritedNames = inheritedNames
+        outerNames = inheritedNames.filter(outerRun.hasSet)
+        self.inheritedNames = inheritedNames.subtracting(outerNames)
         self.rules = rules
+        if let own = rules.environment, let outer = EnvironmentMarker.inherited, own.name != outer.name {
+            hiddenNames = outerNames
+        }
     }
 
     /// Sets a variable that the user named explicitly.
-    mutating func set(_ entry: Entry) throws(ClientFailure) { try set(entry.name, to: entry) }
+    mutating func set(_ entry: Entry) throws(ClientFailure) { try add(entry, as: entry.name) }
 
     /// Adds an entry of the `env` map, unless an explicit assignment or a group that was added before has the variable.
     mutating func addProjectVariable(_ entry: Entry) throws(ClientFailure) {
-        guard winners[entry.name] == nil, !groupNames.contains(entry.name) else { return }
-        winners[entry.name] = entry
-        if admit(entry, as: entry.name) { try set(entry.name, to: entry) }
+        if !groupNames.contains(entry.name) { try add(entry, as: entry.name) }
     }
 
-    mutating func addEnvironmentMarker() throws(ClientFailure) {
-        guard let marker = rules.environment else { return }
+    /// Notes for an inner `conclave run` what this one has chosen and set.
+    mutating func addMarkers() throws(ClientFailure) {
+        let marker = outerRun.marker(adding: values.filter { winners[$0.key] != nil }, loginARNs: loginARNs)
+        values[EnvironmentVariables.runSecrets] = marker
+        maskedValues[EnvironmentVariables.runSecrets] = [NamedValue(marker, names: [], isCredential: true)]
+        guard let environment = rules.environment else { return }
         let name = EnvironmentVariables.runEnvironment
         values[name] = try Self.validatedValue(
-            SecretBytes(utf8: marker.text), for: name, from: "the environment's name")
+            SecretBytes(utf8: environment.text), for: name, from: "the environment's name")
     }
 
     mutating func blockFallbackProfile() { values[EnvironmentVariables.noFallbackProfile] = SecretBytes(utf8: "1") }
@@ -90,96 +108,96 @@ struct SecretVariables: Sendable {
     mutating func addGroup(_ entries: [Entry]) throws(ClientFailure) {
         let earlierWinners = winners
         var origins: [String: String] = [:]
-        for entry in entries where !isOmitted(entry) {
+        for entry in entries {
             let origin = entry.origin
             guard let variable = rules.variable(for: entry.name) else {
                 throw ClientFailure("\(origin) gives no name for a variable; rename it")
             }
-            groupNames.insert(variable)
-            if let winner = earlierWinners[variable] {
-                reportConflict(over: variable, winner: winner, loser: entry)
-                continue
+            if earlierWinners[variable] == nil, !isOmitted(entry) {
+                groupNames.insert(variable)
+                if let otherOrigin = origins.updateValue(origin, forKey: variable) {
+                    throw ClientFailure(
+                        "\(otherOrigin) and \(origin) both map to \(variable); rename one, or choose one with --env \(variable)=..."
+                    )
+                }
             }
-            if let otherOrigin = origins.updateValue(origin, forKey: variable) {
-                throw ClientFailure(
-                    "\(otherOrigin) and \(origin) both map to \(variable); rename one, or choose one with --env \(variable)=..."
-                )
-            }
-            guard admit(entry, as: variable) else { continue }
-            try set(variable, to: entry)
-            if entry.kind == .loginMember, ["HOST", "PORT"].contains(variable) {
+            guard try add(entry, as: variable) else { continue }
+            if entry.kind == .loginMember, ["HOST", "PORT"].contains(variable), values[variable] != nil {
                 warnings.append(
                     "\(origin) is set as \(variable), which many programs take as their own \(variable.lowercased()); \(loginAdvice)"
                 )
             }
-            // A name in lower case is not worth a warning, since it is how members are usually written.
+            // Members are usually written in lower case, but the program may read a name like `apiKey` as it is.
             if rules.names == nil, VariableName.isValid(entry.name),
                 ![variable, variable.lowercased()].contains(entry.name)
             {
-                warnings.append(
-                    "\(origin) is set as \(variable); give --names keep to keep its case, or --names upper if that is intended"
-                )
+                try add(entry, as: entry.name)
             }
         }
     }
 
-    /// Decides whether an entry that the user has not named may set its variable, and warns of a surprising outcome.
-    private mutating func admit(_ entry: Entry, as variable: String) -> Bool {
-        let isInherited = inheritedNames.contains(variable)
-        let isUnchanged =
-            isInherited && Self.areEqual(EnvironmentVariables.secret(variable) ?? SecretBytes(utf8: ""), entry.value)
-        if VariableName.isProtected(variable) {
-            // Without --environment, --env would replace the project file.
-            let environmentOption = rules.environment.map { "--environment \($0.name.asShellWord) " } ?? ""
-            let assignment = entry.envReference.map { "\(variable)=\($0)".asShellWord.asOneLine }
-            let advice =
-                assignment.map { "give \(environmentOption)--env \($0)" }
-                ?? "put it into the environment of 'conclave run'"
-            if !isUnchanged {
-                warnings.append("\(entry.origin) is left out: \(variable) can steer a program; to set it, \(advice)")
+    /// Replaces an inherited copy of a rotating login.
+    mutating func follow(_ variable: String, with value: SecretBytes) throws(ClientFailure) {
+        guard var entry = winners[variable] else { return }
+        if value.hasSameBytes(as: entry.value) { followedNames.insert(variable) }
+        entry.value = value
+        winners[variable] = entry
+        offers.append((variable, entry))
+        try set(variable, to: entry)
+    }
+
+    /// Returns the value that somebody has set on purpose; nil if there is none, or it is empty.
+    func inheritedValue(_ name: String) -> SecretBytes? {
+        inheritedNames.contains(name) ? EnvironmentVariables.secret(name) : nil
+    }
+
+    /// Whether the program gets the entry's value in that variable, from whichever source.
+    func isInEffect(_ offer: (name: String, entry: Entry)) -> Bool {
+        effectiveValue(offer.name)?.hasSameBytes(as: offer.entry.value) == true
+    }
+
+    private func effectiveValue(_ name: String) -> SecretBytes? {
+        values[name] ?? (inheritedNames.contains(name) ? inheritedValue(name) ?? SecretBytes(utf8: "") : nil)
+    }
+
+    /// Returns whether the entry has the highest precedence among those for its variable.
+    @discardableResult
+    private mutating func add(_ entry: Entry, as variable: String) throws(ClientFailure) -> Bool {
+        guard !isOmitted(entry) else {
+            if outerNames.contains(variable) { hiddenNames.insert(variable) }
+            return false
+        }
+        offers.append((variable, entry))
+        if let winner = winners[variable] {
+            if rules.environment != nil, winner.kind != .explicit, !entry.isLiteral,
+                winner.sourceARNs.isDisjoint(with: entry.sourceARNs)
+            {
+                layeredNames.insert(variable)
             }
             return false
         }
-        guard isInherited else { return true }
-        // The program has this stored value even if the entry is left out.
-        if isUnchanged { maskedValues[variable] = entry.maskedValues(as: variable) }
-        // A run takes over the values of an outer run of the same environment, so that --mask and --restart cover them.
-        let isNested = rules.environment != nil && rules.environment == EnvironmentMarker.inherited
-        if isUnchanged, isNested { return true }
-        // The user's own empty variable is not taken over, or a value that is stored later would replace it.
-        if isUnchanged, entry.isLiteral { return entry.value.count > 0 }
-        if !rules.overridesInherited {
-            let advice = rules.environment == nil ? "name it with --env" : "unset it"
-            warnings.append(
-                "\(entry.origin) is left out: \(variable) is already set; to replace it, give --override or \(advice)")
-        } else if rules.warnsOfOverrides, !isUnchanged {
-            warnings.append(
-                "\(entry.origin) replaces your own \(variable); to keep yours, give --no-override or remove 'override: true' from the project file"
-            )
+        if entry.kind != .explicit, VariableName.isProtected(variable) {
+            if EnvironmentVariables.secret(variable)?.hasSameBytes(as: entry.value) != true {
+                warn(ofProtected: variable, entry)
+            }
+            return false
         }
-        return rules.overridesInherited
+        winners[variable] = entry
+        if entry.kind == .explicit || rules.overridesInherited || !inheritedNames.contains(variable) {
+            try set(variable, to: entry)
+        } else if isInEffect((variable, entry)) {
+            maskedValues[variable] = entry.maskedValues(as: variable)
+        }
+        return true
     }
 
-    private mutating func reportConflict(over variable: String, winner: Entry, loser: Entry) {
-        guard winner.kind != .explicit, winner.sourceARNs.isDisjoint(with: loser.sourceARNs) else { return }
-        let conflict = "\(variable) is set twice: \(winner.origin) wins over \(loser.origin)"
-        if winner.kind == .loginMember || loser.kind == .loginMember {
-            warnings.append("\(conflict); \(loginAdvice)")
-        } else if winner.isLiteral {
-            warnings.append("\(conflict); to use the stored value, remove that line")
-        } else if winner.kind == .projectVariable, let source = loser.listedSource, source.kind == .secret {
-            // A line that reads from elsewhere may be meant for another environment, and the secret be the right one.
-            let folder = source.id.lastIndex(of: "/").map { source.id[...$0] } ?? ""
-            let advice =
-                winner.sourceARNs.contains { $0.contains(":secret:" + folder) }
-                ? "once nothing else reads that secret, run: conclave secret delete \(source.id.asShellWord)"
-                : "that line reads from another folder, so move it if it belongs to another environment"
-            warnings.append("\(conflict); \(advice)")
-        } else if rules.environment != nil, winner.kind != loser.kind {
-            warnings.append("\(conflict); remove the one that is no longer needed")
-        } else if rules.environment != nil {
-            layeredNames.insert(variable)
-        }
+    private mutating func warn(ofProtected variable: String, _ entry: Entry) {
+        // Without --environment, --env would replace the project file.
+        let environmentOption = rules.environment.map { "--environment \($0.name.asShellWord) " } ?? ""
+        let assignment = entry.soleReference.map { "\(variable)=\($0)".asShellWord.asOneLine }
+        let advice =
+            assignment.map { "give \(environmentOption)--env \($0)" } ?? "put it into the environment of 'conclave run'"
+        warnings.append("\(entry.origin) is left out: \(variable) can steer a program; to set it, \(advice)")
     }
 
     private var loginAdvice: String {
@@ -188,40 +206,30 @@ struct SecretVariables: Sendable {
             : "remove the login from 'secrets', and name its members under 'env', like DB_PORT: \"{{secret:NAME#port}}\""
     }
 
-    private func isOmitted(_ entry: Entry) -> Bool { entry.isNull && rules.nulls == .omit }
+    func isOmitted(_ entry: Entry) -> Bool { entry.isNull && rules.nulls != .text }
 
     private mutating func set(_ variable: String, to entry: Entry) throws(ClientFailure) {
-        guard !isOmitted(entry) else { return }
         values[variable] = try Self.validatedValue(entry.value, for: variable, from: entry.origin)
         listedSources[variable] = entry.listedSource
         maskedValues[variable] = entry.maskedValues(as: variable)
-        winners[variable] = entry
-        if entry.isNull, rules.nulls == nil {
-            warnings.append(
-                "\(entry.origin) is null, so \(variable) is the text 'null'; give --nulls omit to leave it out, or --nulls text if that is intended"
-            )
-        }
     }
 
-    /// The session variables of an inherited access key that a secret replaces. AWS refuses them with any other key.
+    /// The inherited variables that do not go with the new ones. AWS refuses a session's variables with any other key.
     var obsoleteInheritedNames: Set<String> {
         let name = "AWS_ACCESS_KEY_ID"
-        guard let key = values[name], let inherited = EnvironmentVariables.secret(name), !Self.areEqual(key, inherited)
-        else { return [] }
-        return ["AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN", "AWS_CREDENTIAL_EXPIRATION"]
-    }
-
-    /// Returns the sorted names of the variables whose values differ in `other`.
-    func names(differingIn other: SecretVariables) -> [String] {
-        Set(values.keys).union(other.values.keys).sorted().filter { name in
-            guard let old = values[name], let new = other.values[name] else { return true }
-            return !Self.areEqual(old, new)
+        guard let key = values[name], EnvironmentVariables.secret(name)?.hasSameBytes(as: key) == false else {
+            return hiddenNames
         }
+        return hiddenNames.union(["AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN", "AWS_CREDENTIAL_EXPIRATION"])
     }
 
-    private static func areEqual(_ first: SecretBytes, _ second: SecretBytes) -> Bool {
-        first === second
-            || FetchedSecretValue(isText: true, bytes: first) == FetchedSecretValue(isText: true, bytes: second)
+    /// Returns the sorted names of the variables that the program would get with other values from `other`.
+    func names(differingIn other: SecretVariables) -> [String] {
+        Set(values.keys).union(other.values.keys).subtracting([EnvironmentVariables.runSecrets]).sorted().filter {
+            name in
+            guard let old = effectiveValue(name), let new = other.effectiveValue(name) else { return true }
+            return !old.hasSameBytes(as: new)
+        }
     }
 
     private static func validatedValue(_ value: SecretBytes, for variable: String, from origin: String)

@@ -26,7 +26,7 @@ struct VariableBuilder {
                 switch group {
                 case .members(let reference): try memberEntries(of: reference)
                 case .folder(let prefix), .parameterPath(let prefix):
-                    try listedEntries(listings[group] ?? [], below: prefix, warnings: &variables.warnings)
+                    try listedEntries(listings[group] ?? [], below: prefix)
                 }
             try variables.addGroup(entries)
         }
@@ -36,16 +36,20 @@ struct VariableBuilder {
                     name: variable.name, value: SecretBytes(utf8: ""), origin: variable.location, kind: .projectVariable
                 ))
         }
-        variables.warnings += AlternatingUserCheck(references: selection.references, versions: versions).warnings
     }
 
     private func entry(for assignment: VariableAssignment) throws(ClientFailure) -> Entry {
         let reference = assignment.reference
         var entry = Entry(
             name: assignment.variable, value: try versions.value(of: reference),
-            origin: Self.origin(reference, reference.member), reference: reference)
-        if let member = reference.member { entry.isNull = try versions.version(of: reference).isNull(member) }
+            origin: Self.origin(reference, reference.member), references: [reference],
+            sourceARNs: arns(of: [reference]), reference: reference)
+        entry.isNull = isNull(reference)
         return entry
+    }
+
+    private func isNull(_ reference: ValueReference) -> Bool {
+        reference.member.flatMap { try? versions.version(of: reference).isNull($0) } == true
     }
 
     private func addProjectVariables(to variables: inout SecretVariables) throws(ClientFailure) {
@@ -64,28 +68,38 @@ struct VariableBuilder {
             // The variable's name describes a placeholder only if that is the whole value.
             let whole = parts.first { $0.value.hasSameBytes(as: value) }?.reference
             let namedParts = parts.map { NamedValue($0, variable: $1 == whole ? variable.name : nil, from: $1) }
-            try variables.addProjectVariable(
-                Entry(
-                    name: variable.name, value: value, origin: variable.location, kind: .projectVariable,
-                    sourceARNs: arns(of: variable.template.references), substitutedValues: namedParts, reference: whole)
-            )
+            let references = variable.template.references
+            let null = references.first(where: isNull)
+            let entry = Entry(
+                name: variable.name, value: value, origin: variable.location, isNull: null != nil,
+                references: references,
+                kind: .projectVariable, sourceARNs: arns(of: references), substitutedValues: namedParts,
+                reference: whole)
+            if let null, whole == nil, variables.isOmitted(entry), variables.winners[variable.name] == nil,
+                variables.inheritedValue(variable.name) == nil
+            {
+                throw ClientFailure(
+                    "\(variable.location): \(Self.origin(null, null.member)) is null; store a value, or set 'nulls: text' for the text 'null'"
+                )
+            }
+            try variables.addProjectVariable(entry)
         }
     }
 
     private func memberEntries(of reference: ValueReference) throws(ClientFailure) -> [Entry] {
         let version = try versions.version(of: reference)
-        let kind: Entry.Kind = Self.isLogin(version) ? .loginMember : .member
+        let kind: Entry.Kind = version.isLogin ? .loginMember : .member
         return try version.members().map { member in
             var envReference = reference
             envReference.member = member.name
             return Entry(
                 name: member.name, value: member.value, origin: Self.origin(reference, member.name),
-                isNull: member.isNull, envReference: envReference, kind: kind, sourceARNs: [version.arn])
+                isNull: member.isNull, references: [envReference], kind: kind, sourceARNs: [version.arn])
         }
     }
 
     /// Leaves out a login that the `env` map reads, since the map says in which form the program needs it.
-    private func listedEntries(_ references: [ValueReference], below prefix: String, warnings: inout [String])
+    private func listedEntries(_ references: [ValueReference], below prefix: String)
         throws(ClientFailure) -> [Entry]
     {
         let mappedARNs = arns(of: selection.projectVariables.flatMap(\.template.references))
@@ -94,17 +108,16 @@ struct VariableBuilder {
             let origin = Self.origin(reference)
             do throws(ClientFailure) {
                 let version = try versions.version(of: reference)
-                if mappedARNs.contains(version.arn), Self.isLogin(version) { continue }
+                if mappedARNs.contains(version.arn), version.isLogin { continue }
                 // The name of a top-level parameter is returned without a leading slash.
                 entries.append(
                     Entry(
                         name: String(reference.source.id.trimmingPrefix(prefix)),
                         value: try versions.value(of: reference), origin: origin, listedSource: reference.source,
-                        envReference: reference, kind: .listed, sourceARNs: [version.arn]))
+                        references: [reference], kind: .listed, sourceARNs: [version.arn]))
             } catch {
                 // Terraform, for one, creates a secret before it writes the first value.
                 guard error.code == "ResourceNotFoundException" else { throw error }
-                warnings.append("\(origin) is left out: it has no value")
             }
         }
         return entries
@@ -112,12 +125,6 @@ struct VariableBuilder {
 
     private func arns(of references: [ValueReference]) -> Set<String> {
         Set(versions.distinctVersions(of: references).map(\.arn))
-    }
-
-    /// Letter case counts, since an imported `.env` file may have `USERNAME`, `PASSWORD` and its own `PORT`.
-    private static func isLogin(_ version: FetchedVersion) -> Bool {
-        let names = Set((try? version.members())?.map(\.name) ?? [])
-        return names.contains("password") && !names.isDisjoint(with: ["engine", "username", "host"])
     }
 
     private static func origin(_ reference: ValueReference, _ member: String? = nil) -> String {

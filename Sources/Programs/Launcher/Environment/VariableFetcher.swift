@@ -69,7 +69,7 @@ struct VariableFetcher: Sendable {
             }
         }
         versions = try await client.read(listed, adding: versions)
-        var variables = try makeVariables(from: versions, listings: listings, replacing: current)
+        var variables = try await makeVariables(from: versions, listings: listings, replacing: current)
         variables.warnings += warnings
         return variables
     }
@@ -77,15 +77,18 @@ struct VariableFetcher: Sendable {
     private func makeVariables(
         from versions: FetchedVersions, listings: [SecretSelection.Group: [ValueReference]],
         replacing current: SecretVariables?
-    ) throws(ClientFailure) -> SecretVariables {
-        // A variable that the program already gets from a secret keeps following it.
-        let replaceableNames = connectionVariables.replaceableRegionNames.union((current?.values ?? [:]).keys)
+    ) async throws(ClientFailure) -> SecretVariables {
         var variables = SecretVariables(
-            inheritedNames: program.inheritedNames.subtracting(replaceableNames), rules: rules)
+            inheritedNames: program.inheritedNames.subtracting(connectionVariables.replaceableRegionNames), rules: rules
+        )
         try VariableBuilder(selection: selection, versions: versions, listings: listings).addVariables(to: &variables)
+        try await InheritedLogins(versions: versions, client: client).update(
+            &variables, following: current?.followedNames ?? [])
+        try variables.checkLogins(in: versions)
+        variables.hideRestOfOuterLogins()
         connectionVariables.applyRegion(to: &variables)
         if connectionVariables.blocksFallbackProfile { variables.blockFallbackProfile() }
-        try variables.addEnvironmentMarker()
+        try variables.addMarkers()
         if let warning = connectionVariables.warning(
             for: Set(variables.values.keys), inheritedNames: program.inheritedNames)
         {
@@ -99,7 +102,7 @@ struct VariableFetcher: Sendable {
     private func listSecretNames(in folder: String, warnsOfOmissions: Bool) async throws(ClientFailure) -> (
         results: SecretSearch.Results, warnings: [String]
     ) {
-        let search = SecretSearch(prefix: folder)
+        let search = SecretSearch.reading(folder)
         let results = try await client.search(search)
         guard results.secrets.isEmpty || warnsOfOmissions else { return (results, []) }
         let offer = await client.requestOffer(for: search, beyond: results)
@@ -107,7 +110,7 @@ struct VariableFetcher: Sendable {
             if let advice = offer.advice {
                 throw ClientFailure("found no secret in '\(folder)' that you may read. \(advice)")
             }
-            let advice = "check the name, and that you are allowed secretsmanager:DescribeSecret there"
+            let advice = "check the name, and that you are allowed secretsmanager:GetSecretValue there"
             let hint = folder.hasPrefix("/") ? "; for parameters, write ssm: before the path" : ""
             throw ClientFailure("found no secret in '\(folder)'; \(advice)\(hint)")
         }

@@ -1,7 +1,6 @@
 internal import SecretReader
 
-/// The options that decide how values become variables. An option that is not given has its default, and a warning
-/// says when that changes a variable.
+/// The options that decide how values become variables. An option that is not given has its default.
 struct VariableRules: Sendable {
     typealias Names = VariableName.Style
     typealias Nulls = RunOptions.Nulls
@@ -10,8 +9,6 @@ struct VariableRules: Sendable {
     var nulls: Nulls?
     /// Whether `--secret`, `--prefix` and the project file replace inherited variables.
     var overridesInherited = false
-    /// Whether ``overridesInherited`` comes from the project file, and so may surprise the user.
-    var warnsOfOverrides = false
     /// Nil without a project file.
     var environment: EnvironmentMarker?
 
