@@ -165,6 +165,15 @@ extension APIClient {
         return arn
     }
 
+    /// Asks whether the cluster has a long-term key with this ID. Requires no permissions.
+    ///
+    /// - Returns: Nil from a node older than 0.14.0.
+    package func hasAccessKey(_ id: String) async throws -> Bool? {
+        let form = Self.callerIdentityForm + [("AccessKeyId", id)]
+        return try await query(form, of: "sts", isIdempotent: true, isRead: true).text("HasAccessKey").flatMap(
+            Bool.init)
+    }
+
     /// - Parameter isIdempotent: Marks a write as safe to repeat.
     /// - Parameter ignoredCode: An error code to treat as success.
     @discardableResult
