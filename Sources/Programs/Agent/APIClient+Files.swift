@@ -20,6 +20,7 @@ extension APIClient {
         do throws(ClientFailure) {
             fetchedVersions = try await read(references)
             let contents = try make(fetchedVersions)
+            try fetchedVersions.requireUsers(of: references, among: references)
             await close()
             return (contents, fetchedVersions)
         } catch {

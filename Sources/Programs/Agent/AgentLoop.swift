@@ -222,9 +222,11 @@ struct AgentLoop: Sendable {
         let logger = self.logger
         var conflicts = configuration.conflicts
         let incompleteVersions = Self.incompleteVersions(for: managedFiles, in: fetchedVersions)
+        let references = managedFiles.flatMap(\.references)
         for managed in managedFiles where !Task.isCancelled {
             do throws(ClientFailure) {
                 let content = try managed.content(from: fetchedVersions)
+                try fetchedVersions.requireUsers(of: managed.references, among: references)
                 guard incompleteVersions.isDisjoint(with: managed.memberVersions(in: fetchedVersions)) else {
                     throw ClientFailure(
                         "another file with a member of the same secret cannot be filled, and the members must stay of one version"

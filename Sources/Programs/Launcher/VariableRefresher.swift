@@ -72,7 +72,6 @@ struct VariableRefresher {
             latest = try await fetcher.fetch(replacing: current)
             if latest.names(differingIn: previous).isEmpty { return latest }
         }
-        logger.warning("the secrets keep changing; not waiting any longer for a pause")
         return latest
     }
 
