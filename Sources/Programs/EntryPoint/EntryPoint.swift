@@ -22,6 +22,7 @@ package enum EntryPoint {
         // Harden the process before any key is read or any file is opened.
         ProcessHardening.apply(keepsHardCoreLimit: startsProgram)
         signal(SIGPIPE, SIG_IGN)
+        await DetachedHolder.runIfStarted()
         var arguments = Array(Swift.CommandLine.arguments.dropFirst())
         do {
             arguments = try ProgramArguments.separated(in: arguments)

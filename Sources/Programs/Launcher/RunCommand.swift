@@ -27,6 +27,9 @@ package struct RunCommand: AsyncParsableCommand {
     /// The status that env(1) and `docker run` use to distinguish their own failures from the program's.
     static let failureStatus: CInt = 125
 
+    /// The longest restart delay with which the program counts as following a rotation at once.
+    private static let promptDelaySecondsMax = 10
+
     @OptionGroup var secrets: SelectionOptions
 
     @Flag(
@@ -119,7 +122,7 @@ package struct RunCommand: AsyncParsableCommand {
         ]
         let options = SettingsSource(flags: flags.compactMapValues { $0 })
         let graceSeconds = try options.read("shutdown-grace-seconds", SettingParser.seconds(in: 1...86_400))
-        let settings = Supervisor.Settings(
+        var settings = Supervisor.Settings(
             stopSignal: try options.read("restart-signal", SettingParser.signal) ?? SIGTERM,
             gracePeriod: .seconds(graceSeconds ?? 30),
             workerGracePeriod: .seconds(graceSeconds.map { Int64($0) } ?? RunLimits.workerGraceSeconds),
@@ -145,8 +148,15 @@ package struct RunCommand: AsyncParsableCommand {
             )
         }
         let program = UserProgram(program, hiding: connection.hiddenNames(keepingCredentials: keepCredentials))
+        let holderClient = Holder.client(client.settings)
+        let holder = Holder(client: holderClient, program: program.commandLine[0])
+        let followsAtOnce = restart && jitter == .zero && restartDelay <= .seconds(Self.promptDelaySecondsMax)
+        holder.setFollowsAtOnce(followsAtOnce)
+        settings.onUse = { holder.hold($0.logins.versions.union($1.logins.versions)) }
+        settings.onExit = holder.release
         let fetcher = VariableFetcher(
-            selection: selection, program: program, rules: rules, connectionVariables: connection, client: client)
+            selection: selection, program: program, rules: rules, connectionVariables: connection, client: client,
+            holderClient: holderClient)
 
         // As process 1, most programs would ignore SIGTERM and not reap orphans. This process would do the same while
         // it fetches, so the supervisor starts before the fetch.
@@ -160,7 +170,14 @@ package struct RunCommand: AsyncParsableCommand {
             logger.notice(
                 "several sources set \(variables.layeredNames.sorted().joined(separator: ", ")); the last one wins")
         }
-        guard let supervisor else { throw program.replaceProcess(with: variables) }
+        guard let supervisor else {
+            do { try DetachedHolder.start(for: program, with: variables, client: holderClient) } catch {
+                logger.warning(
+                    "cannot start the process that holds the program's database login: \(error); use --restart, or a rotation may lock the program out"
+                )
+            }
+            throw program.replaceProcess(with: variables)
+        }
         supervisor.setVariables(variables)
 
         // From here on, the supervisor is what exits the process.
@@ -169,6 +186,6 @@ package struct RunCommand: AsyncParsableCommand {
         var refresher = VariableRefresher(
             fetcher: fetcher, supervisor: supervisor, logger: logger, restartDelay: restartDelay, jitter: jitter,
             current: variables)
-        await refresher.run(following: watcher)
+        await refresher.run(following: watcher) { holder.setFollowsAtOnce(followsAtOnce && $0) }
     }
 }

@@ -19,7 +19,9 @@ struct VariableRefresher {
     var current: SecretVariables
 
     /// Runs until the task is cancelled.
-    mutating func run(following watcher: SecretWatcher) async {
+    ///
+    /// - Parameter onRefresh: Is told whether each refresh has succeeded.
+    mutating func run(following watcher: SecretWatcher, onRefresh: (Bool) -> Void) async {
         let (refreshRequests, refreshContinuation) = AsyncStream.makeStream(
             of: Void.self, bufferingPolicy: .bufferingNewest(1))
         let deletions = fetcher.deletions
@@ -39,7 +41,9 @@ struct VariableRefresher {
                 if retryTask != nil { logger.notice("the secrets can be fetched again") }
                 schedule = RetrySchedule(nextRunAt: .now)
                 retryTask = nil
+                onRefresh(true)
             } catch {
+                onRefresh(false)
                 logger.warning(
                     "cannot refresh the secrets; the program keeps running with the old ones",
                     metadata: ["reason": "\(error)"])

@@ -50,6 +50,7 @@ struct SecretVariables: Sendable {
     /// What `--mask` considers for each variable: its value, and then its parts. A literal has no entry.
     private(set) var maskedValues: [String: [NamedValue]] = [:]
     var warnings: [String] = []
+    var logins = HeldLogins()
     /// The variables for which one source of a project replaces another.
     private(set) var layeredNames: Set<String> = []
     /// Every entry with its variable, from the highest precedence to the lowest.

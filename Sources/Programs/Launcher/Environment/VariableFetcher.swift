@@ -11,6 +11,8 @@ struct VariableFetcher: Sendable {
     let rules: VariableRules
     let connectionVariables: ConnectionVariables
     let client: APIClient
+    /// Gets the credentials of each fetch that finds a login, since getting them again may prompt.
+    let holderClient: APIClient
     let deletions = DeletionCheck()
 
     /// Fetches the variables and closes the client, since the next fetch may be days away.
@@ -21,6 +23,7 @@ struct VariableFetcher: Sendable {
     func fetch(replacing current: SecretVariables?) async throws(ClientFailure) -> SecretVariables {
         do throws(ClientFailure) {
             let variables = try await fetchVariables(replacing: current)
+            if !variables.logins.versions.isEmpty { holderClient.cachedCredentials = client.cachedCredentials }
             await client.close()
             return variables
         } catch {
@@ -71,6 +74,9 @@ struct VariableFetcher: Sendable {
         versions = try await client.read(listed, adding: versions)
         var variables = try await makeVariables(from: versions, listings: listings, replacing: current)
         variables.warnings += warnings
+        variables.logins = HeldLogins(of: selection, listed: listed, in: versions, earlier: current?.logins) {
+            program.values(with: variables)
+        }
         return variables
     }
 

@@ -138,10 +138,11 @@ struct SupervisorState {
         if let pendingExit { return exitAfterOutput(as: pendingExit) }
         guard let desiredVariables else { return }
         guard let currentVariables else { return start(with: desiredVariables) }
-        settings.onUse(currentVariables, desiredVariables)
-        if shutdown == nil, !isTerminating,
-            case let changedNames = currentVariables.names(differingIn: desiredVariables), !changedNames.isEmpty
-        {
+        let changedNames = currentVariables.names(differingIn: desiredVariables)
+        // The same values may now come from other versions.
+        if changedNames.isEmpty { self.currentVariables = desiredVariables }
+        settings.onUse(changedNames.isEmpty ? desiredVariables : currentVariables, desiredVariables)
+        if shutdown == nil, !isTerminating, !changedNames.isEmpty {
             guard earliestRestart <= .now else {
                 nextDeadline = earliestRestart
                 return

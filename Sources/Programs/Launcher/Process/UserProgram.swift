@@ -84,6 +84,12 @@ struct UserProgram: Sendable {
         return process
     }
 
+    /// Returns the values of all variables that the program gets.
+    func values(with variables: SecretVariables) -> [SecretBytes] {
+        inheritedNames.subtracting(variables.obsoleteInheritedNames).filter { variables.values[$0] == nil }
+            .compactMap(EnvironmentVariables.secret) + variables.values.values
+    }
+
     private func inheritedEntries(notOverriddenBy variables: SecretVariables) -> [UnsafeMutablePointer<CChar>?] {
         let obsoleteNames = variables.obsoleteInheritedNames
         return EnvironmentVariables.entries {

@@ -1,0 +1,91 @@
+internal import AWSClient
+internal import ArgumentParser
+internal import CLinux
+internal import CommandLine
+internal import Crypto
+internal import FoundationEssentials
+internal import Glibc
+internal import Processes
+internal import SecretReader
+internal import ValueScanning
+
+/// The process that keeps the hold of a program which has replaced `run`. It is a fresh instance of this executable,
+/// so no value is in its memory, and it ends with the program. It takes no signal but SIGKILL, since a service manager
+/// signals all processes while the program still has jobs to finish.
+package enum DetachedHolder {
+    /// What `run` passes in a file in memory, after the secret of its credentials and a NUL.
+    private struct Handover: Codable {
+        let process: pid_t
+        let program: String
+        /// The options of `run`, from which the connection's settings are read again.
+        let options: [String]
+        let directory: String?
+        let versions: Set<HeldVersion>
+        /// The credentials are passed on, since getting them again may prompt.
+        let accessKeyID: String?
+        let sessionToken: String?
+        let expiry: Int64?
+    }
+
+    /// Shown by `ps`, with the program's process ID. The program's name would make `pkill -f` match.
+    private static let argument = "hold-logins"
+    private static let handoverByteCountMax = 8 << 20
+
+    /// Call it just before this process becomes the program. It does not wait for the cluster.
+    static func start(for program: UserProgram, with variables: SecretVariables, client: APIClient) throws {
+        guard !variables.logins.versions.isEmpty else { return }
+        let credentials = client.cachedCredentials
+        let handover = Handover(
+            process: getpid(), program: program.commandLine[0],
+            options: CommandLine.arguments.dropFirst(2).dropLast(program.commandLine.count),
+            directory: resolvedPath("."),
+            versions: variables.logins.versions, accessKeyID: credentials?.accessKeyID,
+            sessionToken: credentials?.sessionToken, expiry: credentials?.expiry)
+        let file = try OwnedDescriptor.inMemory([
+            credentials?.secret ?? SecretBytes(utf8: ""),
+            SecretBytes(utf8: "\0" + String(decoding: try JSONEncoder().encode(handover), as: UTF8.self)),
+        ])
+        // Any other variable may belong to the connection, or to a `credential_process`.
+        let inherited = EnvironmentVariables.entries { name in
+            name.hasPrefix("AWS_") || name.hasPrefix(EnvironmentVariables.prefix) || VariableName.isProtected(name)
+                || variables.values[name] == nil
+                    && EnvironmentVariables.secret(name).map(variables.logins.contains) != true
+        }
+        let path = (try? ChildProcess.executablePath()) ?? CommandLine.arguments[0]
+        let arguments = [path, argument, String(handover.process)].map { (text: String) in strdup(text) }
+        let oneThread = strdup("NIO_SINGLETON_GROUP_LOOP_COUNT=1")
+        defer { for text in arguments + [oneThread] { free(text) } }
+        let code = withExtendedLifetime(file) {
+            linux_detach(arguments + [nil], [oneThread] + inherited + [nil], file.rawValue)
+        }
+        guard code == 0 else { throw CommandFailure(String(cString: strerror(code))) }
+    }
+
+    /// Returns only if this process was not started as a holder.
+    package static func runIfStarted() async {
+        guard CommandLine.arguments.dropFirst().first == argument, lseek(STDIN_FILENO, 0, SEEK_SET) == 0,
+            let parts = try? SecretBytes.readAll(from: STDIN_FILENO, byteCountMax: handoverByteCountMax).split(
+                whereSeparator: { $0 == 0 }),
+            parts.count == 2,
+            let handover = try? JSONDecoder().decode(Handover.self, from: parts[1].withUnsafeBytes { Data($0) })
+        else { return }
+        _ = ftruncate(STDIN_FILENO, 0)
+        guard !linux_has_ended(handover.process, 0),
+            let source = try? RunCommand.parse(handover.options).identity.settingsSource(isQuiet: true),
+            let settings = try? ClientSettings(source)
+        else { _exit(0) }
+        _ = chdir("/")
+        let client = Holder.client(settings)
+        client.cachedCredentials = handover.accessKeyID.map {
+            AccessCredentials(
+                accessKeyID: $0, secret: parts[0], sessionToken: handover.sessionToken, expiry: handover.expiry)
+        }
+        let holder = Holder(client: client, program: handover.program, directory: handover.directory)
+        holder.hold(handover.versions)
+        try? await runBlocking {
+            while !linux_has_ended(handover.process, .max) {}
+            holder.release()
+        }
+        _exit(0)
+    }
+}
