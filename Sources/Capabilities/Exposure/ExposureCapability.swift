@@ -49,7 +49,10 @@ package struct ExposureCapability: SimpleCapability {
     }
 
     package func makeComponents() -> [any Component] {
-        let codes: [any FindingCode] = ExposureFindingCode.allCases + [CopyFindingCode.rotationHasCopies]
+        let codes: [any FindingCode] =
+            ExposureFindingCode.allCases + [
+                CopyFindingCode.rotationHasCopies, CopyFindingCode.rotationHeld, RotationFindingCode.rotationLockout,
+            ]
         return [
             ResourceFindings<Self>(codes: codes) { [store = node.store, loginUses] in
                 try UnrotatedValue.findings($0, in: store) + loginUses.findings(in: $0)
@@ -69,7 +72,8 @@ package struct ExposureCapability: SimpleCapability {
     package func addMetrics(to page: inout MetricsPage) {}
 
     package func findings() async throws -> [Finding] {
-        try await runBlocking { [store = node.store, loginUses] in
+        await loginUses.refreshHolds()
+        return try await runBlocking { [store = node.store, loginUses] in
             try UnrotatedValue.findings(.summary, in: store) + loginUses.findings(in: .summary)
         }
     }

@@ -62,7 +62,7 @@ package struct RotationCapability: SimpleCapability {
         return [
             RotationScheduler(
                 logger: node.logger, gate: gate.current, dailyChecks: rotationFindings.dailyChecks,
-                loginUses: services.state.loginUses),
+                cluster: services.state),
             Rescheduler(logger: node.logger),
         ]
     }

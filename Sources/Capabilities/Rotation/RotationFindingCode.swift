@@ -41,12 +41,12 @@ package enum RotationFindingCode: String, FindingCode {
                 meaning: """
                     [Applications cannot log in](docs/use/databases.md#a-lockout). A built-in function has seen the \
                     database refuse the secret's current login, or has changed a user's only password in a rotation \
-                    that has not finished.
+                    that has not finished. Or a running program still holds a login that a rotation has ended.
                     """,
                 fix: """
                     For a refused login, undo the write with `conclave secret rollback`, or set the password in the \
                     database and run `conclave rotation check`. For an unfinished rotation, fix the cause that the \
-                    finding names, then run `conclave secret rotate`.
+                    finding names, then run `conclave secret rotate`. Restart a program that holds an ended login.
                     """)
         case .rotationFailing:
             FindingEntry(

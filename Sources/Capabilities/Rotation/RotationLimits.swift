@@ -13,6 +13,7 @@ enum RotationLimits {
                 .count(
                     ReadableSecrets.namesMax, "Secrets of a folder among which a plan looks for a password's siblings"),
                 .count(CopySearchResult.listedCountMax, "Copies of a password that a plan names"),
+                .count(HolderReport.listedCountMax, "Holders of a login that a plan or a refusal names"),
                 .count(LoginUse.passwordCountMax, "A secret's newest passwords whose copies are found"),
                 .count(LoginSources.loginsMax, "Logins that are recognized in one JSON value"),
                 .bytes(DatabaseURL.byteCountMax, "A database URL that rotates"),

@@ -9,7 +9,8 @@ internal import SecretReader
 struct SecretDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "delete", abstract: "Delete a secret; it can be restored for 30 days.",
-        discussion: "A secret that another one's rotation needs, such as its administrator's, is not deleted.\n\n"
+        discussion: "If running programs hold the secret as a database login, the command names them and asks. "
+            + "A secret that another one's rotation needs, such as its administrator's, is not deleted.\n\n"
             + "Example:\n  conclave secret delete prod/shop/OLD_KEY --recovery-days 7")
 
     private static let remainingUser =
@@ -21,11 +22,17 @@ struct SecretDelete: AsyncParsableCommand {
         let secret: String
         /// Zero with `--force`.
         let recoveryDays: Int
+        /// Nil if no running program holds the secret.
+        let holders: [String]?
 
         var text: String {
-            recoveryDays == 0
+            let deletion =
+                recoveryDays == 0
                 ? "With --force, \(secret) and all its versions are deleted without recovery."
                 : "\(secret) would be deleted, and could be restored for \(recoveryDays) days."
+            guard let holders else { return deletion }
+            return ([deletion + "\nThese running programs hold it, and will lack it at their next start:"] + holders)
+                .joined(separator: "\n  ")
         }
     }
 
@@ -38,7 +45,7 @@ struct SecretDelete: AsyncParsableCommand {
     @Flag(help: "Delete the secret and all its versions now, without recovery.")
     var force = false
 
-    @OptionGroup var confirmation: Confirmation<DataLossConsent>
+    @OptionGroup var confirmation: Confirmation<PlanDependentConsent>
     @OptionGroup var options: ClientOptions
 
     func validate() throws {
@@ -52,22 +59,34 @@ struct SecretDelete: AsyncParsableCommand {
         var secret = try SingleSecretClient(self.secret, options)
         // The lookup is optional, since permission to delete must be enough.
         let mayDescribe = try await !secret.client.lacksPermission("secretsmanager:DescribeSecret", on: secret.id)
-        let showsPlan = force || confirmation.isDryRun
-        let description =
-            mayDescribe ? try await secret.send("DescribeSecret") { $0.member("CheckDeletion", showsPlan) } : nil
+        var description: SecretsAnswer?
+        // Only a secret that rotates is worth a wait for its holders, since most others are no logins.
+        let login = try await HolderList.settled(waits: !confirmation.hasConsentFlag && !confirmation.isDryRun) {
+            guard mayDescribe else { return .null }
+            description = try await secret.send("DescribeSecret") { json in
+                json.member("CheckDeletion", true)
+                json.member("ListHolders", true)
+            }
+            return description?.json.flatMap { $0["RotationLambdaARN"] == nil ? nil : $0 } ?? .null
+        }
+        let holders =
+            HolderList(description?.json ?? .null).lines()
+            + (HolderList(login).isComplete ? [] : ["possibly others, since a node has started or does not answer"])
         let isPersonal = try await Self.isPersonalLogin(description, secret.client)
-        if showsPlan {
+        if force || confirmation.isDryRun || !holders.isEmpty {
+            let isConfirmed = confirmation.isConfirmed && (confirmation.acceptsLoss || !force)
             // A forced deletion succeeds even for a mistyped name.
             if let description, description.code != SingleSecretClient.accessDeniedCode {
                 let metadata = try await secret.checkResponse(description)
                 secret.id = SecretOutcome(metadata).arn
                 // A confirmed deletion is sent anyway, so that the audit trail records the attempt.
-                if let refusal = metadata["DeletionRefusal"]?.text, confirmation.isDryRun || !confirmation.isConfirmed {
+                if let refusal = metadata["DeletionRefusal"]?.text, !isConfirmed {
                     throw CommandFailure(refusal.asOneLine)
                 }
             }
-            let plan = Plan(secret: secret.id, recoveryDays: force ? 0 : Int(days ?? 30))
-            if isPersonal, confirmation.isDryRun || !confirmation.isConfirmed {
+            let plan = Plan(
+                secret: secret.id, recoveryDays: force ? 0 : Int(days ?? 30), holders: holders.isEmpty ? nil : holders)
+            if isPersonal, !isConfirmed {
                 FileHandles.warn(Self.remainingUser + "To end them, rotate the secret before you delete it.")
             }
             if confirmation.isDryRun {
@@ -76,10 +95,11 @@ struct SecretDelete: AsyncParsableCommand {
                     + (description?.json?["ARN"] == nil
                         ? " Nor was it checked whether the secret is needed, since you may not describe it." : "")
                 try CommandReport(plan, text: "\(plan.text)\n\(note)\n").print(as: options.format)
-            } else if !confirmation.isConfirmed {
+            } else if !isConfirmed || !holders.isEmpty {
                 FileHandles.printToStandardError(plan.text)
             }
-            guard try confirmation.confirm(typing: self.secret, options.format) else { return }
+            guard isConfirmed || !confirmation.isConfirmed else { throw confirmation.missingConsent(losesData: true) }
+            guard try confirmation.confirm(typing: self.secret, options.format, losesData: force) else { return }
         }
         let answer = try await secret.call("DeleteSecret") { json in
             json.member("KeepIfNeeded", true)

@@ -14,6 +14,7 @@ import pytest
 from support.admin import admin_output, cluster_status
 from support.copies import OldSnapshot
 from support.failover_calls import promote
+from support.holds import Hold
 from support.marks import LONG
 from support.node import REPOSITORY, Node
 from support.operator import conclave
@@ -26,7 +27,7 @@ pytestmark = pytest.mark.about("entrypoint", "kernel", "replicas")
 
 YES, LOSS = "--yes", "--accept-data-loss"
 # For each test below, its commands, and the weakest flag that confirms each.
-OVER_THE_API = {"secret delete": LOSS, "access key create": YES, "apply": YES}
+OVER_THE_API = {"secret delete": YES, "access key create": YES, "apply": YES}
 AFTER_A_MISTAKE = {"operator undo": YES, "operator resume": YES}
 ON_A_SURVIVOR = {"cluster recover": LOSS}
 IN_A_FAILOVER = {
@@ -106,8 +107,11 @@ def test_commands_over_the_api(node, sm, secret, name, tmp_path):
             iam.list_user_policies(UserName=user)["PolicyNames"],
         )
 
-    arguments = {"secret delete": (name, "--force"), "access key create": (user,), "apply": (file,)}
-    check_each(OVER_THE_API, arguments, state, **node.client_environment())
+    arguments = {"secret delete": (name,), "access key create": (user,), "apply": (file,)}
+    check_each({"secret delete": LOSS}, {"secret delete": (name, "--force")}, state, **node.client_environment())
+    current = sm.get_secret_value(SecretId=name)
+    with Hold(node, (current["ARN"], current["VersionId"])).renewed():
+        check_each(OVER_THE_API, arguments, state, **node.client_environment())
 
 
 @LONG

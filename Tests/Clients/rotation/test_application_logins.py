@@ -375,7 +375,7 @@ def test_member_that_no_plan_has_confirmed_is_a_copy_and_holds_no_answer_to_a_le
     secret.put(secret.members | {name: value})
     assert (
         name in secret.refusal()
-        and call(conclave, "DescribeRotation", SecretId=secret.name, CountCopies=True)["CopyCount"] == 1
+        and call(conclave, "DescribeRotation", SecretId=secret.name, ListDependants=True)["CopyCount"] == 1
     )
     leaked = url_of(secret.members)
     output = secret.rotate("--force")

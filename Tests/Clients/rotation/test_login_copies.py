@@ -120,7 +120,7 @@ def test_a_short_password_is_counted_only_for_those_who_may_rotate(own_node):
     owned = OwnedLogin(own_node, "url")
     owned.rotate(password="summer2026")
     guess = make_folder(owned.sm, {"URL": owned.text()}) + "URL"
-    request = ("conclave", "DescribeRotation", {"SecretId": owned.name, "CountCopies": True})
+    request = ("conclave", "DescribeRotation", {"SecretId": owned.name, "ListDependants": True})
     for actions, count in (([], 0), (["secretsmanager:RotateSecret"], 1)):
         somebody = user(own_node, "conclave:DescribeRotation", *actions)
         assert signed_call(own_node, somebody.credentials, *request).json["CopyCount"] == count
@@ -221,7 +221,7 @@ def test_a_late_copy_holds_the_scheduled_rotation_that_would_end_it(site, databa
         application.sm.put_secret_value(SecretId=application.name, SecretString=edited)
     assert copy not in json.dumps(application.wait_for_finding("rotation-has-copies", "No scheduled rotation starts"))
     assert copy in application.cli.refusal("rotate", application.name, "--yes")
-    assert call(site, "DescribeRotation", SecretId=application.name, CountCopies=True)["CopyCount"] == 1
+    assert call(site, "DescribeRotation", SecretId=application.name, ListDependants=True)["CopyCount"] == 1
 
     before = application.last_rotation()
     application.schedule("3 seconds")
@@ -287,7 +287,7 @@ def test_unreadable_copies_are_counted_once_the_login_has_passed_its_check(site,
     make_folder(application.sm, {"URL": guess})
     application.sm.put_secret_value(SecretId=application.name, SecretString=guess)
     assert "UnreadableCopies" not in plan_as(site, reader, application.name)
-    assert call(site, "DescribeRotation", SecretId=application.name, CountCopies=True)["CopyCount"] == 0
+    assert call(site, "DescribeRotation", SecretId=application.name, ListDependants=True)["CopyCount"] == 0
 
 
 @LONG

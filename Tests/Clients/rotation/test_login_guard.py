@@ -193,7 +193,7 @@ def test_copy_says_whether_it_becomes_outdated_or_holds_the_rotation(node, shape
     owned = OwnedLogin(node, shape)
     status, output = run(node.client_environment(), "secret", "copy", owned.name + member, new_name() + "/COPY")
     assert status == 0 and ("will wait" if is_found else "outdated") in output, output
-    assert call(node, "DescribeRotation", SecretId=owned.name, CountCopies=True)["CopyCount"] == is_found
+    assert call(node, "DescribeRotation", SecretId=owned.name, ListDependants=True)["CopyCount"] == is_found
 
 
 @LONG

@@ -6,7 +6,7 @@ internal import RotationClient
 internal import Secrets
 internal import State
 
-/// A ``ValueFilter`` for each current value of one account, and the last search for each login that rotates. A change
+/// A ``ValueFilter`` for each current or held value of one account, and the last search for each login that rotates. A change
 /// costs one decryption, and repeats only the searches that it can affect.
 struct AccountValues: Sendable {
     /// The last search for one rotating login.
@@ -15,6 +15,8 @@ struct AccountValues: Sendable {
         /// Nil if there was no shape to search with.
         var owner: SecretARN?
         var isEnabled = false
+        /// See ``RotatingLogin/dueAt``.
+        var dueAt: Timestamp?
         fileprivate var query = ValueFilter.Query([])
         /// The names and folders from which the result was read.
         fileprivate var sources: Set<Substring> = []
@@ -33,6 +35,7 @@ struct AccountValues: Sendable {
 
     private let store: StateStore
     private var entries: [CurrentValue.Row: Entry] = [:]
+    private var heldValues: [Hold.Version: HeldValue] = [:]
     private var rowsBySecretNumber: [UInt64: CurrentValue.Row] = [:]
     /// The secrets with a function of any kind, which a change of that function may turn into logins.
     private var rotatedRows: Set<CurrentValue.Row> = []
@@ -57,6 +60,27 @@ struct AccountValues: Sendable {
     /// - Parameter numbers: The numbers of the secrets; nil if any rotation or function may have changed.
     mutating func noteChangedRotations(of numbers: [UInt64]?) {
         changedRows.formUnion(numbers.map { Set($0.compactMap { rowsBySecretNumber[$0] }) } ?? rotatedRows)
+    }
+
+    /// Reads the versions that are newly held. A version never changes, so each is decrypted once.
+    ///
+    /// - Parameter versions: With the name of each one's secret or parameter.
+    mutating func noteHeld(_ versions: [Hold.Version: String], isComplete: Bool) {
+        if isComplete { heldValues = heldValues.filter { versions[$0.key] != nil } }
+        for (version, name) in versions {
+            // This node may not have applied a version yet, so an unread one is tried again after a change.
+            let known = heldValues[version]
+            guard known == nil || known?.filter == nil && (!changedRows.isEmpty || rereadAt <= .now) else { continue }
+            let filter = store.exposure.value(of: version, named: name)?.filter
+            heldValues[version] = HeldValue(name: name, filter: filter)
+            guard filter != nil || known == nil else { continue }
+            for (owner, search) in searches
+            where search.owner?.name.rawValue == name || search.use.heldVersions[version] != nil
+                || filter?.mayContain(anyOf: search.query) != false
+            {
+                outdatedSearches.insert(owner)
+            }
+        }
     }
 
     /// Reads the changed rows. What is left at the deadline waits for the next call.
@@ -132,6 +156,7 @@ struct AccountValues: Sendable {
         else { return search }
         let logins = try KnownLogins(of: record, rotating, shape: shape, isPlanned: planned != nil, in: store)
         (search.owner, search.isEnabled) = (store.secrets.arn(of: record), rotating.isEnabled)
+        (search.dueAt, search.use.purpose) = (rotating.dueAt, rotating.purpose)
         search.query = ValueFilter.Query(logins.searches.map(\.password))
         search.use.hasPassedCheck = logins.hasPassedCheck
         search.use.ending = rotating.hasPendingPassword ? nil : rotating.keepsCurrentLogin ? .previous : .current
@@ -160,8 +185,39 @@ struct AccountValues: Sendable {
                 search.use.copies[index].follows = copy.canFollow && followers.contains(copy.name)
             }
         }
+        // After many edits, no version has the previous login any more, although it still works.
+        let knowsPrevious = logins.searches.contains { $0.age == .previous }
+        let mayLackPrevious = !knowsPrevious && rotating.keepsCurrentLogin && rotating.hasRotated
+        search.use.heldVersions = heldLogins(logins, in: search, prunedAge: mayLackPrevious ? .previous : .ended)
+        search.use.hasPreviousLogin =
+            knowsPrevious || mayLackPrevious && search.use.heldVersions.values.joined().contains { $0.age == .previous }
         search.use.copies.sort { ($0.isCertain ? 0 : 1, $0.description) < ($1.isCertain ? 0 : 1, $1.description) }
         return search
+    }
+
+    /// - Parameter prunedAge: The age of a pruned version of the owner, if no remaining version has its password.
+    private func heldLogins(_ logins: KnownLogins, in search: Search, prunedAge: PasswordCopy.Age) -> [Hold.Version:
+        [PasswordCopy]]
+    {
+        guard let current = logins.searches.first else { return [:] }
+        var found: [Hold.Version: [PasswordCopy]] = [:]
+        for (version, held) in heldValues {
+            let isOwn = held.name == current.owner
+            guard isOwn || held.filter?.mayContain(anyOf: search.query) != false else { continue }
+            let isRelated = current.isSameApplication(held.name) || search.use.copies.contains { $0.name == held.name }
+            var ages =
+                (isOwn ? logins.ownAges[version.id] : nil).map { [$0] }
+                ?? logins.ages(in: held, version, isRelated: isRelated, store.exposure, siblings: siblings)
+            if ages.isEmpty, version.arn == search.owner?.description, !logins.versionIDs.contains(version.id) {
+                ages = [prunedAge]
+            }
+            for age in ages {
+                var copy = PasswordCopy(name: held.name, arn: version.arn, member: nil, age: age)
+                copy.isGuessable = logins.searches.contains { $0.age == age && $0.isGuessable }
+                found[version, default: []].append(copy)
+            }
+        }
+        return found
     }
 
     /// The login's own members that the next rotation may lock out. A set-up without addresses that has rotated has

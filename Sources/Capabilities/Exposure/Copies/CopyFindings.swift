@@ -1,13 +1,18 @@
 internal import CommandLine
+internal import Node
 internal import Operator
 internal import Rotation
 internal import Secrets
 internal import State
+internal import Synchronization
+internal import Telemetry
 
-/// The codes of the findings about copies of rotating logins.
+/// The codes of the findings about the copies and holders of rotating logins.
 enum CopyFindingCode: String, FindingCode {
     case rotationHasCopies = "rotation-has-copies"
     case loginCopied = "login-copied"
+    case rotationHeld = "rotation-held"
+    case loginHeld = "login-held"
 
     static let topic = RotationFindingCode.topic
 
@@ -32,29 +37,49 @@ enum CopyFindingCode: String, FindingCode {
                     Give the copy its own database user, or delete it and let its application read the rotating \
                     secret. If it is another login, run `conclave secret rotate SECRET --not-a-copy NAME`.
                     """)
+        case .rotationHeld:
+            FindingEntry(
+                .warning, fixTouches: .production, concernsStandby: false,
+                meaning: """
+                    A rotation is due, and waits for running programs that [hold the \
+                    login](docs/reference/rotation.md#holders) which it would end.
+                    """,
+                fix: """
+                    Restart the programs that `conclave rotation show` names. With one database user, run them under \
+                    `conclave run --restart` without jitter, or give the rotation `--admin`.
+                    """)
+        case .loginHeld:
+            FindingEntry(
+                .warning, fixTouches: .production, concernsStandby: false,
+                meaning: """
+                    Names the hosts and programs that `rotation-held` or `rotation-lockout` counts. Only operators see it.
+                    """,
+                fix: "As for that finding.")
         }
     }
 }
 
 extension LoginUseIndex {
     func findings(in scope: FindingScope) throws -> [Finding] {
-        var (byRotation, byCopy): ([AccountID: [Finding]], [Finding]) = ([:], [])
+        var findings: [Finding] = []
+        let holds = recentHolds.withLock { $0 }
         for search in try recentSearches().sorted(by: { $0.owner?.name.rawValue ?? "" < $1.owner?.name.rawValue ?? "" })
         {
             guard let owner = search.owner, scope.includes(owner.account) else { continue }
+            findings += search.holdFindings(holds, at: WallClock.now)
             // While rotation is off, only a copy that has stopped working matters.
             let copies = search.use.copies.filter {
                 $0.isCertain && ($0.age == .ended || search.isEnabled && !($0.follows && $0.age == .current))
             }
             guard !copies.isEmpty else { continue }
-            let dependants = Set(search.isEnabled ? search.use.dependants : [])
-            byCopy += copies.map { Self.finding(for: $0, of: owner, blocks: dependants.contains($0)) }
+            let dependants = Set(search.isEnabled ? search.use.dependants(for: .schedule).copies : [])
+            findings += copies.map { Self.finding(for: $0, of: owner, blocks: dependants.contains($0)) }
             let counted = copies.filter { !$0.isGuessable }
             guard search.use.hasPassedCheck, !counted.isEmpty else { continue }
-            byRotation[owner.account, default: []].append(
+            findings.append(
                 Self.finding(for: owner, counted, blocking: counted.count(where: dependants.contains)))
         }
-        return (Array(byRotation.values) + [byCopy]).flatMap { findings in
+        return Dictionary(grouping: findings) { [$0.code, $0.owner.account?.description] }.values.flatMap { findings in
             let rest = findings.dropFirst(scope.listedMax)
             return findings.prefix(scope.listedMax) + (rest.first.map { [$0.overflow(rest.count)] } ?? [])
         }

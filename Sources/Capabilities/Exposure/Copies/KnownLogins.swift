@@ -11,6 +11,9 @@ struct KnownLogins {
     /// One search for each password, beginning with the current one.
     private(set) var searches: [PasswordCopies] = []
     private(set) var hasPassedCheck = false
+    /// The logins of the secret's own versions, by version ID.
+    private(set) var ownAges: [String: PasswordCopy.Age] = [:]
+    private(set) var versionIDs: Set<String> = []
 
     /// While the current value is not the bound login, the last version with that login stands for it. Otherwise a
     /// pasted value would let a waiting rotation begin, and its retry would end the copies after the rollback.
@@ -18,6 +21,7 @@ struct KnownLogins {
         throws
     {
         let whole = try store.environment.read { txn in try ValueHistory(record, in: store, txn) }
+        versionIDs = Set(whole.versions.map(\.id))
         let binding = isPlanned ? nil : rotating.binding
         func ownLogin(in version: ValueHistory.Version) -> DatabaseLogin? {
             guard let login = version.value.flatMap({ try? shape.read($0) }) else { return nil }
@@ -34,6 +38,14 @@ struct KnownLogins {
             searches.append(PasswordCopies(password: password, age: age, login: login, shape: shape, owner: whole.name))
         }
         add(password, .current)
+        defer {
+            for version in whole.versions {
+                guard let password = version.value.flatMap(shape.credentials)?.password.trimmed,
+                    let search = searches.first(where: { $0.password.hasSameBytes(as: password) })
+                else { continue }
+                ownAges[version.id] = search.age
+            }
+        }
         guard let passedAt = rotating.passedAt else { return }
         // A version that was written after the last working login may be a guess.
         let own = Self.versions(
@@ -48,7 +60,10 @@ struct KnownLogins {
             let logins = Array(ValueLogin.all(in: current, of: history).prefix(1))
             for previous in ValueLogin.previous(to: logins, in: history) { add(previous.password, .previous) }
         }
-        for (version, password) in own.reversed() where !version.isPending { add(password, .ended) }
+        for (version, password) in own.reversed() where !version.isPending {
+            add(password, .ended)
+            ownAges[version.id] = .ended
+        }
     }
 
     /// Leaves out the versions with another user or server, such as a URL that was pasted by mistake. An edit that

@@ -14,10 +14,13 @@ internal import Synchronization
 final class LoginUseIndex: LoginUseSource {
     /// How long one round of findings may read changed values, and how long it may then search.
     private static let findingsWorkTime = Duration.milliseconds(400)
+    private static let findingsHoldsAgeMax = Duration.seconds(5)
 
     private let store: StateStore
     private let accounts = Mutex<[AccountID: AccountValues]>([:])
     private let lastSearches = Mutex<[AccountValues.Search]>([])
+    /// The holds for findings, which must not wait for other nodes.
+    let recentHolds = Mutex(ClusterHolds(isComplete: false))
     /// Evaluates the roles of functions. Nil unless the node serves.
     let services = Mutex<Services?>(nil)
 
@@ -25,9 +28,10 @@ final class LoginUseIndex: LoginUseSource {
 
     func everySecond() {}
 
-    func use(of secret: SecretKey, planned: LoginShape?) throws -> LoginUse {
+    func use(of secret: SecretKey, planned: LoginShape?, holds: ClusterHolds) throws -> LoginUse {
         let values = try accounts.withLock { accounts in
             try noteChanges(in: &accounts, adding: [secret.account])
+            note(holds, in: &accounts)
             accounts[secret.account]?.catchUp()
             return accounts[secret.account]
         }
@@ -35,30 +39,45 @@ final class LoginUseIndex: LoginUseSource {
         let row = CurrentValue.Row(isParameter: false, key: StateKeys.secret(secret).array)
         var use = try markingDeniedFollowers(in: values.search(for: row, planned: planned)).use
         use.unsearchedCount = values.unsearchedCount
+        use.addHolders(from: holds)
         return use
     }
 
-    func secretsWithDependants() throws -> Set<SecretKey> {
+    func uses(dueBy now: Timestamp, holds: ClusterHolds) throws -> [SecretKey: LoginUse?] {
         try accounts.withLock { accounts in
-            try update(&accounts, within: nil)
-            let found = try accounts.values.flatMap(\.searches.values).map(markingDeniedFollowers).filter {
-                !$0.use.dependants.isEmpty
-            }
-            let failed = accounts.flatMap { account, values in
-                values.namesWithOutdatedSearch.compactMap { SecretName($0) }.map {
-                    SecretKey(account: account, name: $0)
+            try update(&accounts, holds: holds, within: nil)
+            var uses: [SecretKey: LoginUse?] = [:]
+            for (account, values) in accounts {
+                for search in values.searches.values {
+                    guard let owner = search.owner else { continue }
+                    var use = search.dueAt.map { $0 <= now } == true ? try markingDeniedFollowers(in: search).use : nil
+                    use?.addHolders(from: holds)
+                    uses[owner.secretKey] = .some(use)
+                }
+                for name in values.namesWithOutdatedSearch.compactMap({ SecretName($0) }) {
+                    uses[SecretKey(account: account, name: name)] = .some(nil)
                 }
             }
-            return Set(found.compactMap(\.owner?.secretKey) + failed)
+            return uses
         }
+    }
+
+    /// Asks the other nodes for their holds, unless this node tracks no login.
+    func refreshHolds() async {
+        guard accounts.withLockIfAvailable({ $0.values.contains { !$0.searches.isEmpty } }) != false,
+            let holds = await services.withLock({ $0 })?.state.holds(maxAge: Self.findingsHoldsAgeMax)
+        else { return }
+        recentHolds.withLock { $0 = holds }
     }
 
     /// Returns the searches that have found anything. It waits for no other caller, so after a start or a burst of
     /// writes they lag by a few calls.
     func recentSearches() throws -> [AccountValues.Search] {
         let searches = try accounts.withLockIfAvailable { accounts in
-            try update(&accounts, within: Self.findingsWorkTime)
-            return accounts.values.flatMap(\.searches.values).filter { !$0.use.copies.isEmpty }
+            try update(&accounts, holds: recentHolds.withLock { $0 }, within: Self.findingsWorkTime)
+            return accounts.values.flatMap(\.searches.values).filter {
+                !$0.use.copies.isEmpty || !$0.use.heldVersions.isEmpty
+            }
         }
         return try lastSearches.withLock {
             $0 = searches ?? $0
@@ -88,8 +107,29 @@ final class LoginUseIndex: LoginUseSource {
         return search
     }
 
-    private func update(_ accounts: inout [AccountID: AccountValues], within time: Duration?) throws {
+    private func note(_ holds: ClusterHolds, in accounts: inout [AccountID: AccountValues]) {
+        var versions: [AccountID: [Hold.Version: String]] = [:]
+        for (arn, holds) in holds.byARN where !accounts.isEmpty {
+            guard
+                let (account, name) = store.exposure.secretKey(of: arn).map({ ($0.account, $0.name.rawValue) })
+                    ?? ParameterID(arn: arn).map({ ($0.account, "ssm:" + $0.name.path) })
+            else { continue }
+            for hold in holds {
+                for version in hold.versions where version.arn == arn {
+                    versions[account, default: [:]][version] = name
+                }
+            }
+        }
+        for account in Array(accounts.keys) {
+            accounts[account]?.noteHeld(versions[account] ?? [:], isComplete: holds.isComplete)
+        }
+    }
+
+    private func update(_ accounts: inout [AccountID: AccountValues], holds: ClusterHolds, within time: Duration?)
+        throws
+    {
         try noteChanges(in: &accounts, adding: [])
+        note(holds, in: &accounts)
         let deadline = time.map { ContinuousClock.now + $0 }
         for account in Array(accounts.keys) { accounts[account]?.catchUp(until: deadline) }
         let searchDeadline = time.map { ContinuousClock.now + $0 }

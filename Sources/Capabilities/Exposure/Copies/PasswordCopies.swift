@@ -31,6 +31,7 @@ struct PasswordCopies {
     /// The name of the secret that has the login.
     let owner: String
 
+    var isGuessable: Bool { password.count < Self.unguessableByteCountMin }
     private var isLong: Bool { password.count >= Self.longByteCountMin }
 
     /// - Parameter siblings: Returns the variables in the value's folder that may belong to it as a bare password.
@@ -49,7 +50,7 @@ struct PasswordCopies {
             guard let evidence else { return nil }
             var copy = PasswordCopy(name: value.name, arn: value.arn, member: member, age: age)
             copy.isCertain = isCertain(evidence, in: value)
-            copy.isGuessable = password.count < Self.unguessableByteCountMin
+            copy.isGuessable = isGuessable
             copy.canFollow =
                 copy.isCertain && evidence.isURL && evidence.namesUser && member == nil && value.record != nil
                 && value.name.folder == owner.folder
@@ -80,7 +81,7 @@ struct PasswordCopies {
     }
 
     /// Whether the name is in the owner's folder, or in one above or below it. The top level has no such relatives.
-    private func isSameApplication(_ name: String) -> Bool {
+    func isSameApplication(_ name: String) -> Bool {
         let (own, other) = (
             owner.folder.trimmingPrefix("/"), String(name.trimmingPrefix("ssm:")).folder.trimmingPrefix("/")
         )

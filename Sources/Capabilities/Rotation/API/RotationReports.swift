@@ -14,44 +14,58 @@ enum DescribeRotation: SecretOperation {
 
     struct Input: SecretInput {
         let secretID: String
-        let countsCopies: Bool
+        let listsDependants: Bool
+        /// Whether the caller will rotate despite the dependants, which the audit record then names.
+        let isForced: Bool
+        let endsPrevious: Bool
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
-            countsCopies = members.flag("CountCopies")
+            listsDependants = members.flag("ListDependants")
+            isForced = members.flag("Force")
+            endsPrevious = members.flag("EndPrevious")
         }
     }
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationStatus> {
-        try status(input, of: secret, call).map { status throws(APIError) in
+        try call.require(secret).flatMap { record throws(APIError) in
+            try call.read { [gate = call.services.state.rotationGate] store in
+                (
+                    try RotationStatus(of: record, hasDetails: true, gate: gate, at: call.now, in: store),
+                    input.listsDependants ? try store.rotations.rotatingLogin(of: record) : RotatingLogin()
+                )
+            }
+        }.flatMap { status, login throws(APIError) in
             var status = status
             status.binding = try call.visibleBinding(of: status.report)
-            return status
+            guard login.shape != nil else { return .now(status) }
+            return try call.loginUse(of: status.arn.secretKey).map { [status] use throws(APIError) in
+                try adding(use, isDue: login.dueAt.map { $0 <= call.now } == true, to: status, input, call)
+            }
         }
     }
 
-    private static func status(_ input: Input, of secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
-        RotationStatus
-    > {
-        try call.require(secret).flatMap { record throws(APIError) in
-            let gate = call.services.state.rotationGate
-            guard input.countsCopies, let loginUses = call.services.state.loginUses else {
-                return try call.read {
-                    try RotationStatus(of: record, hasDetails: true, gate: gate, at: call.now, in: $0)
-                }
-            }
-            // Whoever may rotate the secret can tell anyway whether its schedule waits.
-            let mayRotate = try call.services.authorizer.check(call.resource, call).isAllowed(
-                Action("secretsmanager:\(RotateSecret.name)"))
-            return try call.readOffloaded(as: .query) { [now = call.now] store in
-                var status = try RotationStatus(of: record, hasDetails: true, gate: gate, at: now, in: store)
-                let isLogin = try store.rotations.rotatingLogin(of: record).shape != nil
-                let use = isLogin ? try loginUses.use(of: record.key, planned: nil) : LoginUse()
-                status.copyCount =
-                    use.hasPassedCheck ? use.dependantsOfManualRotation.count { mayRotate || !$0.isGuessable } : 0
-                return status
-            }
+    private static func adding(_ use: LoginUse, isDue: Bool, to status: RotationStatus, _ input: Input, _ call: Call)
+        throws(APIError) -> RotationStatus
+    {
+        var (use, status) = (use, status)
+        // Whoever may rotate the secret can tell anyway whether its schedule waits.
+        let mayRotate = try call.services.authorizer.check(call.resource, call).isAllowed(
+            Action("secretsmanager:\(RotateSecret.name)"))
+        let isTold = { [isChecked = use.hasPassedCheck] (copy: PasswordCopy) in
+            isChecked && (mayRotate || !copy.isGuessable)
         }
+        use.copies = use.copies.filter(isTold)
+        use.keepHolders { [arn = status.arn.description] in $0.arn == arn || isTold($0) }
+        let mayRead = call.mayRead(SecretAddress(key: status.arn.secretKey, suffix: status.arn.suffix))
+        let dependants = use.dependants(for: input.endsPrevious ? .endingLogin(ignoredCopies: []) : .manual)
+        status.copyCount = dependants.copies.count
+        status.holders = HolderReport(of: use, dependants, namesHolders: mayRead)
+        if isDue { status.waitsFor = use.dependants(for: use.purpose).phrases(namingHolders: mayRead) }
+        if input.isForced, mayRotate {
+            status.holders?.auditForce(copies: [], unreadableCopyCount: dependants.copies.count, call)
+        }
+        return status
     }
 }
 
@@ -138,8 +152,11 @@ struct RotationStatus: OutputStructure {
     private var isSwitchingOver = false
     private let login: LoginReport
     private var isPersonalLogin = false
-    /// How many copies a rotation by hand would end; nil unless the caller has asked.
+    /// How many copies a rotation by hand would end; nil unless the caller has asked about a shared login.
     var copyCount: Int?
+    var holders: HolderReport?
+    /// What holds back a rotation that is due.
+    var waitsFor: [String] = []
     private var followers: FollowerReport?
 
     init(of record: SecretRecord, hasDetails: Bool, gate: (any RotationGate)?, at now: Timestamp, in store: StateStore)
@@ -173,6 +190,8 @@ struct RotationStatus: OutputStructure {
         login.write(to: &json)
         if isPersonalLogin { json.member("PersonalLogin", true) }
         if let copyCount { json.member("CopyCount", Int64(copyCount)) }
+        holders?.write(to: &json)
+        if !waitsFor.isEmpty { json.array("WaitsFor", waitsFor) { $0.string($1) } }
         if rotation.isDormant { json.member("Dormant", true) }
         RotationSummary(rotation).write(to: &json)
         if let due = rotation.nextTryAt(secret: report.record.number) { json.member("NextTryDate", due) }

@@ -28,7 +28,11 @@ package enum RotationCommands {
         }
 
         func fetchStatus(_ client: APIClient) async throws -> RotationView {
-            RotationView(try await client.callConclave("DescribeRotation", ["SecretId": secret]))
+            let answer = try await client.call("DescribeRotation", of: "Conclave", isIdempotent: true) { json in
+                json.member("SecretId", secret)
+                json.member("ListDependants", true)
+            }
+            return RotationView(try answer.successBody())
         }
     }
 

@@ -116,6 +116,10 @@ struct RotationView: Encodable {
     let followers: [String]?
     /// Nil unless this secret is a follower.
     let owner: String?
+    /// What holds back a rotation that is due.
+    let waitsFor: [String]?
+    /// The running programs with a login that no longer works; nil if there are none, or the caller may not read it.
+    let lockedOutPrograms: [String]?
 
     init(_ json: JSONValue) {
         name = json["Name"]?.text ?? ""
@@ -146,6 +150,10 @@ struct RotationView: Encodable {
         remainingSessions = json["RemainingSessions"]?.text
         followers = json["Followers"] == nil ? nil : json.list("Followers").compactMap(\.text)
         owner = json["Owner"]?.text
+        waitsFor = json["WaitsFor"] == nil ? nil : json.list("WaitsFor").compactMap(\.text?.asOneLine)
+        let ended = json.list("Holders").filter { $0["Login"]?.text == "ended" }
+        lockedOutPrograms =
+            ended.isEmpty ? nil : ended.map { "\($0["Program"]?.text ?? "") on \($0["Host"]?.text ?? "")".asOneLine }
         login = json["Login"]?.text
         loginCheck = json["LoginCheck"]?.text
         failures = json["Failures"]?.integer(in: 0...Int.max) ?? 0
@@ -224,6 +232,8 @@ struct RotationView: Encodable {
     var text: String {
         let fields: [(String, String?)] = [
             ("state", stateDescription), ("locked out", lockoutDescription), ("held", holdReason), ("login", login),
+            ("waits for", waitsFor?.joined(separator: "; ")),
+            ("ended login in", lockedOutPrograms?.joined(separator: ", ")),
             ("login check", loginCheck), ("login differs", differenceDescription),
             ("bound to", boundLogin?.summary ?? bound.map { _ in "a login that you may not read" }),
             ("function", function),

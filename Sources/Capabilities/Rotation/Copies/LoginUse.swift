@@ -1,7 +1,7 @@
 package import API
 package import RotationClient
 package import Secrets
-internal import State
+package import State
 
 /// Who else uses the logins of one secret.
 package struct LoginUse: Sendable {
@@ -10,6 +10,16 @@ package struct LoginUse: Sendable {
 
     /// The certain ones first, and then by name.
     package var copies: [PasswordCopy] = []
+    /// The logins in the versions that programs hold, or have held lately. The secret's own versions count too.
+    package var heldVersions: [Hold.Version: [PasswordCopy]] = [:]
+    /// Set by ``addHolders(from:)``.
+    package var holders: [LoginHolder] = []
+    var areHoldersComplete = true
+    /// Programs without a hold that may still use the previous login, each as the object of "waits for".
+    package var readers: [String] = []
+    /// Of the rotation that the scheduler starts next.
+    package var purpose = LoginDependants.Purpose.schedule
+    package var hasPreviousLogin = false
     /// The login that the next rotation ends. Nil once a rotation has a pending password, since finishing it may be
     /// what repairs a lockout.
     package var ending: PasswordCopy.Age?
@@ -21,17 +31,8 @@ package struct LoginUse: Sendable {
 
     package init() {}
 
-    /// What the next rotation would lock out. A copy that rotates itself always counts, since two rotations of one
-    /// login end each other's passwords.
-    package var dependants: [PasswordCopy] {
-        guard let ending else { return [] }
-        return copies.filter {
-            $0.isCertain && ($0.age == .current ? $0.rotates || ending == .current && !$0.follows : $0.age == ending)
-        }
-    }
-
-    /// The dependants that stop a rotation by hand. Such a rotation is how a follower catches up.
-    var dependantsOfManualRotation: [PasswordCopy] { dependants.filter { !$0.follows } }
+    /// ``ending``, unless there is no such login, as before the first rotation with alternating users.
+    package var endedLogin: PasswordCopy.Age? { ending == .previous && !hasPreviousLogin ? nil : ending }
 }
 
 /// Searches an account's secrets and parameters as the node, which counts as nobody's read. The module `Exposure`
@@ -40,10 +41,11 @@ package protocol LoginUseSource: Component {
     /// Blocks its thread until the search covers every change that this node has applied.
     ///
     /// - Parameter planned: A shape to use in place of that of the secret's function.
-    func use(of secret: SecretKey, planned: LoginShape?) throws -> LoginUse
+    func use(of secret: SecretKey, planned: LoginShape?, holds: ClusterHolds) throws -> LoginUse
 
-    /// Returns the secrets whose next rotation has dependants, or for which the search has failed. Blocks its thread like ``use(of:planned:)``.
-    func secretsWithDependants() throws -> Set<SecretKey>
+    /// Returns every secret that rotates a login, with its use if a rotation is due and the search has succeeded. Blocks
+    /// its thread like ``use(of:planned:holds:)``.
+    func uses(dueBy now: Timestamp, holds: ClusterHolds) throws -> [SecretKey: LoginUse?]
 
     /// Whether the caller may read the copy's value. If so, the call's audit record lists it.
     func authorizeRead(of copy: PasswordCopy, _ call: Call) -> Bool

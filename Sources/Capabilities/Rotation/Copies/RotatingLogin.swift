@@ -16,6 +16,9 @@ package struct RotatingLogin: Sendable {
     package var isEnabled = false
     package var hasRotated = false
     package var hasPendingPassword = false
+    /// When the scheduler begins the next rotation. Nil while one is under way.
+    package var dueAt: Timestamp?
+    package var purpose = LoginDependants.Purpose.schedule
     /// When a rotation or a check last logged in.
     package var passedAt: Timestamp?
 }
@@ -30,6 +33,9 @@ extension RotationQueries {
             login.isEnabled = rotation.isEnabledOrDormant
             login.hasRotated = rotation.lastRotatedAt != nil
             login.hasPendingPassword = rotation.run?.isTest != true && record.unfinishedVersion != nil
+            if rotation.run == nil, rotation.login?.holdsRotation != true {
+                login.dueAt = rotation.nextTryAt(secret: record.number)
+            }
             let lastTest = rotation.events.last { $0.kind == .testSucceeded }
             login.passedAt = [rotation.lastRotatedAt, rotation.evidence?.passedAt, lastTest?.at].compactMap { $0 }.max()
             guard let source = rotation.functionSource, let kind = try databaseFunctionKind(of: rotation, in: txn),

@@ -1,6 +1,5 @@
 internal import API
 internal import AWSClient
-internal import AuditRecords
 internal import Crypto
 internal import JSON
 internal import NIOCore
@@ -22,8 +21,9 @@ enum PlanRotation: Operation {
         let secretID: String
         /// A function to use as it is, in place of a planned one.
         let function: String?
-        /// Whether the caller will rotate although that ends copies. It holds only for an unchanged set-up.
+        /// Whether the caller will rotate although that locks out holders, or the copies of an unchanged set-up.
         let isForced: Bool
+        let endsPrevious: Bool
         let member: String?
         let administrator: String?
         /// `HOST[:PORT][/DATABASE]`.
@@ -41,6 +41,7 @@ enum PlanRotation: Operation {
             secretID = members.required("SecretId", Shapes.secretID)
             function = members.optional("FunctionName", Shapes.rotationLambdaARN)
             isForced = members.flag("Force")
+            endsPrevious = members.flag("EndPrevious")
             member = members.optional("Member", StringShape(1...512))
             administrator = members.optional("AdminSecretId", Shapes.secretID)
             host = members.optional("Host", StringShape(1...512))
@@ -109,11 +110,10 @@ enum PlanRotation: Operation {
             arn, value: value.bytes, input, situation: try situation.requireWritable(),
             hasRunner: !runners.sightings.isEmpty || !runners.isComplete, secrets: secrets)
         let plan = try await planner.plan()
-        if input.isForced, plan.status == .unchanged, plan.copies.count + plan.unreadableCopyCount > 0 {
-            // The caller may be able to read the record, so it says no more than the plan.
-            let others = plan.unreadableCopyCount > 0 ? ["\(plan.unreadableCopyCount) unreadable"] : []
-            let detail = "forcedToEnd=" + (plan.copies + others).joined(separator: ",")
-            try await call.eventLoop.submit { call.state.audit?.add { $0.add(.detail, detail) } }.get()
+        if input.isForced {
+            try await call.eventLoop.submit {
+                plan.holders?.auditForce(copies: plan.copies, unreadableCopyCount: plan.unreadableCopyCount, call)
+            }.get()
         }
         return plan
     }

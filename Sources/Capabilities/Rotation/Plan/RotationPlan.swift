@@ -23,6 +23,7 @@ struct RotationPlan: OutputStructure {
         var administrator: String?
 
         var alternates: Bool { administrator != nil && login.engine != .valkey }
+        var keepsCurrentLogin: Bool { alternates || login.engine == .valkey }
         var takesAdministrator: Bool { shape.canChangeUser || login.engine == .valkey }
     }
 
@@ -58,6 +59,8 @@ struct RotationPlan: OutputStructure {
     var unreadableCopyCount = 0
     /// Values that have the password, without a sign that they are this login.
     var possibleCopies: [String] = []
+    /// Nil for a refused plan.
+    var holders: HolderReport?
     var copySearch = CopySearchResult()
     var followers = PlannedFollowers()
     /// Sentences that name no flag and no field.
@@ -85,6 +88,7 @@ struct RotationPlan: OutputStructure {
         json.array("Copies", copies) { $0.string($1.printable) }
         if unreadableCopyCount > 0 { json.member("UnreadableCopies", Int64(unreadableCopyCount)) }
         json.array("PossibleCopies", possibleCopies) { $0.string($1.printable) }
+        holders?.write(to: &json)
         json.array("Notes", notes) { $0.string($1.printable) }
         json.member("HasRunner", hasRunner)
         if let binding { json.object("Binding", binding.write) }
@@ -113,7 +117,7 @@ struct RotationPlan: OutputStructure {
         json.member("Administrator", ifPresent: planned.administrator)
         json.member(
             "OtherUser", ifPresent: planned.alternates ? login.user.map(DatabaseLogin.otherUser)?.printable : nil)
-        json.member("LoginsCanFail", !planned.alternates && login.engine != .valkey)
+        json.member("LoginsCanFail", !planned.keepsCurrentLogin)
         json.member("TakesAdministrator", planned.takesAdministrator)
         let members = shape.writtenSources.changedNames(includingUser: planned.alternates)
         let followerNames = followers.live.map(\.name).sorted()

@@ -61,14 +61,26 @@ extension RotationPlanner {
             let names = others.filter { ($0.age == .ended) == isEnded }.map(\.description)
             if !names.isEmpty { result.notes.append("\(text): \(names.joined(separator: ", ")).") }
         }
+        if result.status != .refused { reportHolders() }
         guard result.status == .ready else { return }
         result.notes.append(
             "The search for copies covers this account's secrets and parameters in this region, and no file or other system."
                 + (use.unsearchedCount == 0 ? "" : " The node could not decrypt \(use.unsearchedCount) of them."))
     }
 
+    private mutating func reportHolders() {
+        var use = result.copySearch.use
+        if result.status == .ready, use.ending != nil, let login = result.login {
+            use.ending = login.keepsCurrentLogin ? .previous : .current
+        }
+        let readable = Set(result.copySearch.copies.map(\.arn) + [result.arn.description])
+        if !use.hasPassedCheck { use.keepHolders { readable.contains($0.arn) } }
+        let dependants = use.dependants(for: input.endsPrevious ? .endingLogin(ignoredCopies: []) : .manual)
+        result.holders = HolderReport(of: use, dependants, namesHolders: true)
+    }
+
     private var dependants: [PasswordCopy] {
-        result.copySearch.use.dependantsOfManualRotation.filter { $0.obstacle != nil || !isFollower($0) }
+        result.copySearch.use.dependants(for: .manual).copies.filter { $0.obstacle != nil || !isFollower($0) }
     }
 
     /// The copies that any rotation of the planned set-up would end. None stops the repair of an unfinished rotation.
@@ -92,7 +104,7 @@ extension ReadableSecrets {
     fileprivate func searchCopies(of secret: SecretKey, planned: LoginShape?) async throws -> CopySearchResult {
         try await perform { call in
             guard let source = call.services.state.loginUses else { return .now(CopySearchResult()) }
-            return try call.readOffloaded { _ in try source.use(of: secret, planned: planned) }.flatMap { use in
+            return try call.loginUse(of: secret, planned: planned).flatMap { use in
                 var result = CopySearchResult(use: use)
                 var isReadable: [String: Bool] = [:]
                 for copy in use.copies.filter(\.canFollow) + use.copies.filter({ !$0.canFollow })

@@ -34,7 +34,7 @@ extension RotationPlanner {
         let present = present?.shape?.followers.flatMap { $0.owner == name ? $0 : nil }
         let listed = present?.secrets ?? []
         if !situation.keepsFunction { shape.followers = present }
-        let mayChange = !situation.keepsFunction && !input.isForced
+        let mayChange = !situation.keepsFunction && !(input.isForced && self.present?.shape != nil)
         var candidates: [LoginFollowers.Secret] = []
         for copy in result.copySearch.copies where mayChange && copy.canFollow && copy.age != .ended {
             let address = SecretName(copy.name).map {

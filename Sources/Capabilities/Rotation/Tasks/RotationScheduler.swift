@@ -1,5 +1,7 @@
+internal import API
 internal import Logging
 internal import Processes
+internal import Secrets
 package import State
 
 /// Starts rotations, retries and daily checks when they are due, and expires invocations that have timed out. It only
@@ -7,16 +9,15 @@ package import State
 package struct RotationScheduler: LeaderTask {
     private static let proposalsMax = 200
     private static let pollInterval = Duration.seconds(1)
+    private static let holdsAgeMax = Duration.seconds(5)
 
     private let logger: Logger
     private let gate: (any RotationGate)?
     private let dailyChecks: DailyLoginChecks
-    private let loginUses: (any LoginUseSource)?
+    private let cluster: ReplicatedState
 
-    init(
-        logger: Logger, gate: (any RotationGate)?, dailyChecks: DailyLoginChecks, loginUses: (any LoginUseSource)? = nil
-    ) {
-        self.loginUses = loginUses
+    init(logger: Logger, gate: (any RotationGate)?, dailyChecks: DailyLoginChecks, cluster: ReplicatedState) {
+        self.cluster = cluster
         self.dailyChecks = dailyChecks
         self.logger = logger
         self.gate = gate
@@ -45,13 +46,21 @@ package struct RotationScheduler: LeaderTask {
         let now = state.now
         let rotations = state.store.rotations
         var dueCommands = try rotations.dueCommands(by: now, limit: Self.proposalsMax, gate: gate)
-        if let loginUses, dueCommands.contains(where: { $0.command.value is SecretRotationCommand }) {
-            let inUse = try await runBlocking { try loginUses.secretsWithDependants() }
+        // Cached holds are enough to keep waiting. A start needs fresh ones.
+        for maxAge in [Self.holdsAgeMax, .zero]
+        where dueCommands.contains(where: { $0.command.value is SecretRotationCommand }) {
+            let inUse = try await secretsThatWait(at: now, holds: await cluster.holds(maxAge: maxAge))
             dueCommands = try rotations.dueCommands(by: now, limit: Self.proposalsMax, gate: gate, inUse: inUse)
         }
         // The round after a full batch starts at once.
         if dueCommands.count < Self.proposalsMax { dueCommands += try dailyChecks.dueCommands(by: now, gate: gate) }
         try await state.propose(all: dueCommands, at: now).throwIfAllRefused()
         return dueCommands.count
+    }
+
+    /// Includes the logins that are not due, since one may become due before the alarms are read.
+    private func secretsThatWait(at now: Timestamp, holds: ClusterHolds) async throws -> Set<SecretKey> {
+        let uses = try await runBlocking { [cluster] in try cluster.loginUses?.uses(dueBy: now, holds: holds) } ?? [:]
+        return Set(uses.filter { _, use in use.map { $0.dependants(for: $0.purpose).isEmpty } != true }.keys)
     }
 }

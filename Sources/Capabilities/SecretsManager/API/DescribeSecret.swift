@@ -17,11 +17,14 @@ enum DescribeSecret: SecretOperation {
         /// Conclave's own member, which asks for `DeletionRefusal`. It is no member of DeleteSecret, because a node that
         /// ignored it there would delete the secret.
         let checksDeletion: Bool
+        /// Conclave's own member, which asks for the programs that hold the secret.
+        let listsHolders: Bool
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
             checksLogin = members.flag("CheckLogin")
             checksDeletion = members.flag("CheckDeletion")
+            listsHolders = members.flag("ListHolders")
         }
     }
 
@@ -36,6 +39,13 @@ enum DescribeSecret: SecretOperation {
                 return try DeleteSecret.predictRefusal(of: secret, call).map { [description] refusal in
                     var description = description
                     description.deletionRefusal = refusal
+                    return description
+                }
+            }.flatMap { description throws(APIError) in
+                guard input.listsHolders else { return .now(description) }
+                return call.holds().map { holds in
+                    var description = description
+                    description.holders = HolderReport(of: call.arn(of: record), among: holds, call)
                     return description
                 }
             }
@@ -57,6 +67,7 @@ struct SecretDescription: OutputStructure {
     var expiry: Expiry?
     var hasOwnedLogin = false
     var deletionRefusal: String?
+    var holders: HolderReport?
 
     init(_ record: SecretRecord, _ call: Call, versionsMember: StaticString) {
         arn = call.arn(of: record).description
@@ -84,6 +95,7 @@ struct SecretDescription: OutputStructure {
         if let expiry { json.member("ConclaveExpiryDate", expiry.end) }
         if hasOwnedLogin { json.member("HasOwnedLogin", true) }
         json.member("DeletionRefusal", ifPresent: deletionRefusal)
+        holders?.write(to: &json)
     }
 
     /// The record has come without its deprecated versions. The member is left out when no version has a label.

@@ -36,7 +36,8 @@ struct GetStatus: AdminQuery {
         var hasHiddenFindings = visibleFindings.count < candidates.count
         // An overflow finding may count resources that the viewer may not see, and hide ones that the viewer may. If
         // so, the account's findings are listed again in full and filtered.
-        for source in try node.services().state.components(of: (any ResourceFindingSource).self) {
+        let sources = try node.services().state.components(of: (any ResourceFindingSource).self)
+        for source in sources {
             guard let call = viewer.call else { break }
             let account = call.account
             func isFromSource(_ finding: Finding) -> Bool {
@@ -50,9 +51,11 @@ struct GetStatus: AdminQuery {
                 continue
             }
             let (permittedFindings, totalCount) = try await call.withSlot(of: .scan) {
-                let accountFindings = try await runBlocking { try source.findings(of: account) }.filter {
-                    isFromSource($0) && !$0.isOverflow
-                }
+                let related = sources.filter { !$0.codes.isDisjoint(with: source.codes) }
+                let accountFindings = try await runBlocking { try related.flatMap { try $0.findings(of: account) } }
+                    .filter {
+                        isFromSource($0) && !$0.isOverflow
+                    }
                 return (await Self.filterDescribable(accountFindings, by: viewer), accountFindings.count)
             }
             visibleFindings = visibleFindings.filter { !isFromSource($0) } + permittedFindings.merged.truncated

@@ -34,6 +34,7 @@ struct PlanView {
         }
     }
 
+    var holders: HolderList { HolderList(json) }
     var name: String { json["Name"]?.text ?? "" }
 
     /// The function to register, if any.
@@ -63,8 +64,8 @@ struct PlanView {
     private func rows(of login: JSONValue) -> [(label: String, lines: [String])] {
         let changed = login["OtherUser"] == nil ? "the password" : "the user and the password"
         let lockout =
-            "A program that reads the secret only once is locked out by "
-            + "\(isSet("LoginsCanFail", in: login) ? "a" : "the second") rotation. Start it with 'conclave run --restart'."
+            "Rotations wait for programs under 'conclave run' and the agent. Any other that reads the secret only once is "
+            + "locked out by \(isSet("LoginsCanFail", in: login) ? "a" : "the second") rotation."
         return [
             ("Server", [Self.server(of: login)] + texts("SameDatabase", in: login).map { "also reached at \($0)" }),
             ("User", [Self.user(of: login)]),
@@ -72,6 +73,7 @@ struct PlanView {
             ("Changes", ["\(changed) in \(texts("Changes", in: login).joined(separator: ", "))"]),
             ("Logins", outage(of: login)),
             ("Copies", copiesRow),
+            ("Holders", holders.lines()),
             ("Notes", [lockout] + texts("Notes", in: json)),
         ]
     }

@@ -44,6 +44,7 @@ struct RotationSetup {
 
     private var client: APIClient { secret.client }
     private var hasOptions: Bool { options.isGiven || member != nil }
+    private var waitsForHolders: Bool { !isForced && !confirmation.isDryRun }
     private var presentFunction: String? { metadata.json["RotationLambdaARN"]?.text }
 
     /// - Parameter answeringRegion: Set if that region answers for the secret in place of the client's own.
@@ -81,6 +82,7 @@ struct RotationSetup {
         case "unchanged":
             if confirmation.isDryRun, let text = plan.text { FileHandles.printToStandardError(text) }
             try refuseToEnd(plan.copies, unreadableCount: plan.unreadableCopyCount)
+            try refuseToLockOut(plan.holders)
             return named
         case "noLogin":
             guard presentFunction == nil || hasOptions else { return nil }
@@ -114,18 +116,28 @@ struct RotationSetup {
         } catch let error as ClientFailure where isForced || error.code != nil && !error.isRetryable {
             // The value's KMS key can be closed to the caller. And no failure of a search delays the answer to a leak.
         }
-        try refuseToEnd([], unreadableCount: isForced ? (try? await countCopies()) ?? 0 : try await countCopies())
+        guard let status = isForced ? try? await describeDependants() : try await describeDependants() else {
+            return nil
+        }
+        try refuseToEnd([], unreadableCount: Self.count(status["CopyCount"]))
+        try refuseToLockOut(HolderList(status))
         return nil
     }
 
     /// Somebody who may not read the value learns no names, since those would confirm a guessed password.
-    private func countCopies() async throws -> Int {
-        guard try await !client.lacksPermission("conclave:DescribeRotation", on: metadata.arn) else { return 0 }
-        let answer = try await client.call("DescribeRotation", of: "Conclave", isIdempotent: true) { json in
-            json.member("SecretId", metadata.arn)
-            json.member("CountCopies", true)
+    private func describeDependants() async throws -> JSONValue? {
+        guard try await !client.lacksPermission("conclave:DescribeRotation", on: metadata.arn) else { return nil }
+        return try await HolderList.settled(waits: waitsForHolders) {
+            try await client.call("DescribeRotation", of: "Conclave", isIdempotent: true) { json in
+                json.member("SecretId", metadata.arn)
+                json.member("ListDependants", true)
+                json.member("Force", isForced)
+            }.successBody()
         }
-        return Self.count(try answer.successBody()["CopyCount"])
+    }
+
+    private func refuseToLockOut(_ holders: HolderList) throws {
+        try holders.refuseRotation(of: metadata.name, isForced: isForced, isDryRun: confirmation.isDryRun)
     }
 
     static func count(_ json: JSONValue?) -> Int { json?.integer(in: 0...1_000_000_000).map { Int($0) } ?? 0 }
@@ -133,14 +145,16 @@ struct RotationSetup {
     private func requirePlan(function: String? = nil) async throws -> PlanView {
         var secondsLeft = Self.runnerWaitSeconds
         while true {
-            let answer = try await client.call("PlanRotation", of: "Conclave", isIdempotent: true) { json in
-                json.member("SecretId", metadata.arn)
-                json.member("FunctionName", ifPresent: function)
-                json.member("Force", isForced)
-                json.member("Member", ifPresent: member)
-                options.write(to: &json)
+            let answer = try await HolderList.settled(waits: waitsForHolders) {
+                try await client.call("PlanRotation", of: "Conclave", isIdempotent: true) { json in
+                    json.member("SecretId", metadata.arn)
+                    json.member("FunctionName", ifPresent: function)
+                    json.member("Force", isForced)
+                    json.member("Member", ifPresent: member)
+                    options.write(to: &json)
+                }.successBody()
             }
-            let plan = PlanView(json: try answer.successBody())
+            let plan = PlanView(json: answer)
             guard plan.status == "ready", !plan.hasRunner, !confirmation.isDryRun, secondsLeft > 0 else { return plan }
             secondsLeft -= 1
             try await Task.sleep(for: .seconds(1))
@@ -174,6 +188,7 @@ struct RotationSetup {
 
     private func confirmAndRegister(_ plan: PlanView, existing: String?) async throws -> Function? {
         if let text = plan.text { FileHandles.printToStandardError(text) }
+        try refuseToLockOut(plan.holders)
         // A script confirms whatever it is shown, and any writer of the secret chooses that.
         guard plan.missingOptions.isEmpty || !confirmation.isConfirmed else {
             throw CommandFailure(
@@ -250,6 +265,11 @@ struct RotationSetup {
         // Only a login that has passed its check learns of copies that the caller may not read.
         let plan = try await requirePlan(function: function.registration == nil ? function.arn : nil)
         guard !plan.isRefused else { return "its plan is now refused. \(plan.refusal)" }
+        // A program may have started since the plan was shown.
+        if !isForced, plan.holders.blockingCount > 0 || !plan.holders.isComplete {
+            let names = plan.holders.lines(onlyBlocking: true).joined(separator: "; ")
+            return "it would lock out running programs: \(names.isEmpty ? "they are not all known yet" : names)"
+        }
         guard plan.binding == binding else { return "its login has changed meanwhile." }
         let answer = try await client.call("BindLogin", of: "Conclave", isIdempotent: true) { json in
             json.member("SecretId", metadata.arn)

@@ -1,0 +1,89 @@
+package import API
+internal import AuditRecords
+internal import Encodings
+package import JSON
+internal import NIOCore
+internal import RotationClient
+package import Secrets
+
+/// The members of a response that say which programs hold a login or a secret.
+package struct HolderReport: Sendable {
+    static let listedCountMax = 20
+
+    private typealias Row = (hold: Hold, login: PasswordCopy.Age?, blocks: Bool)
+
+    /// Those that block come first.
+    private let rows: [Row]
+    private let isComplete: Bool
+    private var endedLogin: PasswordCopy.Age?
+    /// False for a caller who may not read the secret, and gets only the counts.
+    private let namesHolders: Bool
+
+    init(of use: LoginUse, _ dependants: LoginDependants, namesHolders: Bool) {
+        let blocking = Set(dependants.holders.map(\.hold))
+        rows =
+            dependants.holders.map { ($0.hold, use.endedLogin, true) }
+            + use.holders.filter { !blocking.contains($0.hold) }.map {
+                ($0.hold, [.ended, .previous, .current].first(where: $0.has), false)
+            }
+        (isComplete, endedLogin, self.namesHolders) = (dependants.isComplete, use.endedLogin, namesHolders)
+    }
+
+    /// The holders of any version of the secret itself.
+    package init(of arn: SecretARN, among holds: ClusterHolds, _ call: Call) {
+        rows = (holds.byARN[arn.description] ?? []).map { ($0, nil, false) }
+        isComplete = holds.isComplete
+        namesHolders = call.mayRead(SecretAddress(key: arn.secretKey, suffix: arn.suffix))
+    }
+
+    package func write(to json: inout JSONWriter) {
+        if namesHolders {
+            json.array("Holders", Array(rows.prefix(Self.listedCountMax))) { json, row in
+                json.object { json in
+                    json.member("Host", row.hold.host)
+                    json.member("Program", row.hold.program)
+                    json.member("Caller", row.hold.caller)
+                    json.member("Count", Int64(row.hold.count))
+                    json.member("Login", ifPresent: row.login.map { "\($0)" })
+                    json.member("Blocks", row.blocks)
+                }
+            }
+        }
+        let blocking = rows.filter(\.blocks).map(\.hold)
+        json.member("HolderCount", Int64(rows.reduce(0) { $0 + $1.hold.count }))
+        json.member("BlockingHolderCount", Int64(blocking.reduce(0) { $0 + $1.count }))
+        json.member("HoldersComplete", isComplete)
+        if !blocking.isEmpty, blocking.allSatisfy(\.followsAtOnce) { json.member("HoldersMoving", true) }
+        json.member("Ends", ifPresent: endedLogin.map { "\($0)" })
+    }
+
+    /// Records what a forced rotation ends. The caller may be able to read the record, so it says no more than the
+    /// response.
+    func auditForce(copies: [String], unreadableCopyCount: Int, _ call: Call) {
+        let blocking = rows.filter(\.blocks).map(\.hold)
+        let named = blocking.prefix(namesHolders ? Self.listedCountMax : 0)
+        let counts = [
+            (unreadableCopyCount, "unreadable"),
+            (blocking.dropFirst(named.count).reduce(0) { $0 + $1.count }, "programs"),
+        ]
+        let ended =
+            copies + named.map { "\($0.program.percentEncoded)@\($0.host.percentEncoded)" }
+            + counts.filter { $0.0 > 0 }.map { "\($0) \($1)" } + (isComplete ? [] : ["unknown programs"])
+        if !ended.isEmpty { call.state.audit?.add { $0.add(.detail, "forcedToEnd=" + ended.joined(separator: ",")) } }
+    }
+}
+
+extension Call {
+    /// Asks every node, and continues on the call's event loop.
+    package func holds() -> Reply<ClusterHolds> {
+        .later(eventLoop.makeFutureWithTask { [state = services.state] in await state.holds() })
+    }
+
+    /// Returns who uses the secret's logins now. Only the node may see all of it.
+    func loginUse(of secret: SecretKey, planned: LoginShape? = nil) throws(APIError) -> Reply<LoginUse> {
+        guard let source = services.state.loginUses else { return .now(LoginUse()) }
+        return try holds().flatMap { holds throws(APIError) in
+            try readOffloaded(as: .query) { _ in try source.use(of: secret, planned: planned, holds: holds) }
+        }
+    }
+}
