@@ -2,7 +2,6 @@ internal import CommandLine
 internal import Crypto
 internal import Encodings
 internal import HTTPClient
-internal import Processes
 internal import TLS
 
 /// Finds out whether a URL leads to the cluster that a client calls, under whatever name. It sends no credentials.
@@ -12,7 +11,7 @@ internal import TLS
 package struct ClusterRecognizer: Sendable {
     package enum Verdict: Sendable {
         case cluster, otherServer
-        /// The server does not answer, and has no address of a known node.
+        /// The server does not answer.
         case unknown
     }
 
@@ -38,14 +37,10 @@ package struct ClusterRecognizer: Sendable {
         guard let (endpoint, isPlainHTTP) = Self.parse(url), !AWSHost.isAWS(endpoint.address.host) else {
             return .otherServer
         }
-        let nodesOnPort = nodes.filter { $0.address.port == endpoint.address.port }
         // No cluster answers plain HTTP, so such a URL can only be a node's with the wrong scheme.
-        if isPlainHTTP, nodesOnPort.isEmpty { return .otherServer }
-        async let isNode = Self.withTimeout { await Self.sharesAddress(endpoint, with: nodesOnPort) }
-        if let isCluster = await Self.withTimeout({ try? await offersClusterCA(endpoint) }) {
-            return isCluster ? .cluster : .otherServer
-        }
-        return await isNode == true ? .cluster : isPlainHTTP ? .otherServer : .unknown
+        if isPlainHTTP, !nodes.contains(where: { $0.address.port == endpoint.address.port }) { return .otherServer }
+        guard let isCluster = await Self.withTimeout({ try? await offersClusterCA(endpoint) }) else { return .unknown }
+        return isCluster ? .cluster : .otherServer
     }
 
     /// Any certificate will do, since a proxy may end TLS with its own. The request has no credentials, and a server
@@ -63,16 +58,6 @@ package struct ClusterRecognizer: Sendable {
             try await node.offeredCAs(context: context)
         }
         return !Set(own.map(\.publicKeySHA256)).isDisjoint(with: offered.map(\.publicKeySHA256))
-    }
-
-    /// All loopback addresses count as one.
-    private static func sharesAddress(_ endpoint: APIEndpoint, with nodes: [APIEndpoint]) async -> Bool {
-        @Sendable func addresses(of endpoint: APIEndpoint) -> Set<String> {
-            let all = (try? HostResolver.addresses(of: endpoint.address.host)) ?? []
-            return Set(all.map { LoopbackHost.isLoopback($0) ? "::1" : $0 })
-        }
-        guard !nodes.isEmpty else { return false }
-        return (try? await runBlocking { !addresses(of: endpoint).isDisjoint(with: nodes.flatMap(addresses)) }) == true
     }
 
     /// Accepts more than ``APIEndpoint/parse(_:)``, as SDKs do: any scheme, a user, a path, and a dot after the host.

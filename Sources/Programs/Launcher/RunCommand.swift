@@ -38,7 +38,10 @@ package struct RunCommand: AsyncParsableCommand {
     )
     var mask = false
 
-    @Flag(help: "Let the program inherit the variables with your credentials for the cluster, or the job's token.")
+    @Flag(
+        help:
+            "Let the program inherit the variables with the cluster's address and your credentials, or the job's token."
+    )
     var keepCredentials = false
 
     @Flag(help: "Restart the program when one of its secrets changes.")
@@ -139,15 +142,12 @@ package struct RunCommand: AsyncParsableCommand {
         let client = try APIClient(source, followsDNS: true)
         // Process 1 would lose a SIGTERM that arrives while the connection's variables are checked.
         let earlySignals = getpid() == 1 ? try CaughtSignals() : nil
-        let connection = await ConnectionVariables(
-            client, source: source, handling: handling, keepsCredentials: keepCredentials)
-        if let warning = connection.unansweredWarning { logger.warning("\(warning)") }
-        if keepCredentials, secrets.connectionVariables == nil, handling == .drop, !connection.passesAWSVariables {
-            logger.warning(
-                "the project file drops the cluster's address, so the program's SDK would call AWS; give --connection-variables keep, or drop if that is intended"
-            )
-        }
-        let program = UserProgram(program, hiding: connection.hiddenNames(keepingCredentials: keepCredentials))
+        // --keep-credentials overrides the project file, since the cluster's key is of no use at another endpoint.
+        let connection = try await ConnectionVariables(
+            client, source: source,
+            handling: secrets.connectionVariables ?? (keepCredentials ? .keep : handling ?? .drop),
+            keepsCredentials: keepCredentials)
+        let program = UserProgram(program, hiding: connection.hiddenNames)
         let holderClient = Holder.client(client.settings)
         let holder = Holder(client: holderClient, program: program.commandLine[0])
         let followsAtOnce = restart && jitter == .zero && restartDelay <= .seconds(Self.promptDelaySecondsMax)

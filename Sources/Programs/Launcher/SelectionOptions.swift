@@ -53,7 +53,7 @@ struct SelectionOptions: ParsableArguments {
 
     @Option(
         help: .init(
-            "Whether the program inherits the AWS_ENDPOINT_URL and AWS_CA_BUNDLE of the cluster. (default: keep)",
+            "Whether the program inherits the cluster's endpoint, region and CA. (default: drop; keep with --keep-credentials)",
             valueName: "handling"))
     var connectionVariables: ConnectionVariables.Handling?
 

@@ -59,7 +59,7 @@ struct ProjectFileTests {
     func anUpdateKeepsCommentsAndLayout(lineEnd: String) throws {
         let before = ["# shop", "environments:", "    prod: # careful", "# old", "        folders: prod/shop/*"]
         let after = ["", "# shared", "names: upper", "override: false"]
-        let added = ["    dev:", "      folders: [dev/shop/]", "      connection-variables: drop", "default: dev"]
+        let added = ["    dev:", "      folders: [dev/shop/]", "default: dev"]
         let text = try adding("dev/shop/", to: (before + after).joined(separator: lineEnd)).file.text
         #expect(text == (before + added + after).joined(separator: lineEnd))
         #expect(try !adding("prod/shop/", to: text).isChanged)

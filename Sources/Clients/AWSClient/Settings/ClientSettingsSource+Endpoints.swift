@@ -23,7 +23,7 @@ package struct ServiceEndpoints: Sendable {
 }
 
 extension ClientSettingsSource {
-    private static let nodesVariable = EnvironmentVariables.name(of: "endpoints")
+    package static let nodesVariable = EnvironmentVariables.name(of: "endpoints")
 
     /// The cluster's nodes, which are the endpoints of Secrets Manager.
     ///
@@ -125,7 +125,7 @@ extension ClientSettingsSource {
     /// Whether a nested command that inherits no endpoint could switch to the fallback profile, and so to another cluster.
     package var mayFallBackElsewhere: Bool {
         if usesJobToken || usesAppToken { return true }
-        guard !isIndependentOfAWS, profileName != Self.fallbackProfileName else { return false }
+        guard profileName != Self.fallbackProfileName else { return false }
         // The program may not inherit the variables that name other files than those in the home directory.
         let atHome = ClientSettingsSource(variable: { [variable] in $0 == "HOME" ? variable($0) : nil })
         return hasFallbackProfile || atHome.hasFallbackProfile

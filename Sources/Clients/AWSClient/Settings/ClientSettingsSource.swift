@@ -132,16 +132,10 @@ package struct ClientSettingsSource {
 
     func profileSetting(_ name: String) -> RawSetting? { Self.profileKeyBySetting[name].flatMap { profile?[$0] } }
 
-    package func hasCredentials(profile name: String) -> Bool { profiles.profile(named: name)?.hasCredentials == true }
-
     package func values(ofProfile name: String) -> [String: String] { profiles.values(ofProfile: name) }
 
     /// Empty if the connection uses no profile.
     package var selectedProfileValues: [String: String] { profile.map { values(ofProfile: $0.name) } ?? [:] }
-
-    package func accessKeyID(ofProfile name: String) -> String? {
-        profiles.profile(named: name)?["aws_access_key_id"]?.text
-    }
 
     func configFile() throws(CommandFailure) -> String {
         try expandingHome(variable("AWS_CONFIG_FILE") ?? "~/.aws/config")

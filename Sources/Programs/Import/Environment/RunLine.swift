@@ -5,7 +5,7 @@ internal import SecretReader
 /// The console's run-line.js follows the same rule. Tests/Console/test_run_line.py compares the two, and runs both.
 enum RunLine {
     /// With these, a program gets the variables as the `.env` file had them, and the user's own variables win.
-    static let options = RunOptions(names: .keep, connectionVariables: .drop)
+    static let options = RunOptions(names: .keep)
 
     /// Returns the arguments that select one JSON secret or, if `secret` is nil, the folder `prefix`.
     static func arguments(secret: String?, prefix: String) -> [String] {
@@ -13,6 +13,5 @@ enum RunLine {
         // As a word of its own, such a name would be taken for an option.
         let selection = name.hasPrefix("-") ? ["\(option)=\(name)"] : [option, name]
         return selection + (options.names.map { ["--names", $0.rawValue] } ?? [])
-            + (options.connectionVariables.map { ["--connection-variables", $0.rawValue] } ?? [])
     }
 }

@@ -85,7 +85,7 @@ struct VariableFetcher: Sendable {
         replacing current: SecretVariables?
     ) async throws(ClientFailure) -> SecretVariables {
         var variables = SecretVariables(
-            inheritedNames: program.inheritedNames.subtracting(connectionVariables.replaceableRegionNames), rules: rules
+            inheritedNames: program.inheritedNames, rules: rules
         )
         try VariableBuilder(selection: selection, versions: versions, listings: listings).addVariables(to: &variables)
         try await InheritedLogins(versions: versions, client: client).update(
@@ -95,11 +95,6 @@ struct VariableFetcher: Sendable {
         connectionVariables.applyRegion(to: &variables)
         if connectionVariables.blocksFallbackProfile { variables.blockFallbackProfile() }
         try variables.addMarkers()
-        if let warning = connectionVariables.warning(
-            for: Set(variables.values.keys), inheritedNames: program.inheritedNames)
-        {
-            variables.warnings.append(warning)
-        }
         try program.checkSize(of: variables)
         return variables
     }

@@ -17,7 +17,7 @@ export const GROUP_RESULT =
 export function groupRunLine(sources, ...more) {
   // As a word of its own, a name with a leading hyphen would be taken for an option.
   const selection = sources.map(([option, name]) => `${option}${name.startsWith("-") ? "=" : " "}${shellWord(name)}`);
-  return ["conclave run", ...selection, "--names keep --connection-variables drop", ...more, "-- ./app"].join(" ");
+  return ["conclave run", ...selection, "--names keep", ...more, "-- ./app"].join(" ");
 }
 
 /**
