@@ -34,7 +34,7 @@ package struct ExposureCapability: SimpleCapability {
         [
             DescribePerson.adminRequest, ListExposedValues.adminRequest, FindValueRequest.self,
             EndApprovedAccessRequest.self, RemovePersonalGrantsRequest.self, RotateExposedSecretRequest.self,
-            GetRotationProgressRequest.self,
+            GetRotationProgressRequest.self, GetRotationObstaclesRequest.self,
         ]
     }
 
@@ -57,7 +57,7 @@ package struct ExposureCapability: SimpleCapability {
             ResourceFindings<Self>(codes: codes) { [store = node.store, loginUses] in
                 try UnrotatedValue.findings($0, in: store) + loginUses.findings(in: $0)
             },
-            loginUses,
+            loginUses, StaleReaders(node: node),
             PersonalLoginGuard(list: personalLogins),
         ]
     }

@@ -47,7 +47,7 @@ package struct RotationCapability: SimpleCapability {
             RotationFindingCode.rotationLoginRefused, RotationFindingCode.rotationLoginUnchecked,
             RotationFindingCode.personalLoginUnscheduled, RotationFindingCode.rotationLockout,
             RotationFindingCode.rotationLoginDiffers,
-            RotationFindingCode.rotationSecretMissing,
+            RotationFindingCode.rotationSecretMissing, RotationFindingCode.oldLoginWorks,
         ]) { [rotationFindings] in
             try rotationFindings.findings(in: $0, at: WallClock.now)
         }

@@ -5,6 +5,7 @@ package enum RotationFindingCode: String, FindingCode {
     case rotationLockout = "rotation-lockout"
     case rotationFailing = "rotation-failing"
     case rotationOverdue = "rotation-overdue"
+    case oldLoginWorks = "old-login-works"
     case rotationNoRunner = "rotation-no-runner"
     case rotationLoginDiffers = "rotation-login-differs"
     case rotationRunnerOutdated = "rotation-runner-outdated"
@@ -47,6 +48,17 @@ package enum RotationFindingCode: String, FindingCode {
                     For a refused login, undo the write with `conclave secret rollback`, or set the password in the \
                     database and run `conclave rotation check`. For an unfinished rotation, fix the cause that the \
                     finding names, then run `conclave secret rotate`. Restart a program that holds an ended login.
+                    """)
+        case .oldLoginWorks:
+            FindingEntry(
+                .warning, fixTouches: .production, concernsStandby: false,
+                meaning: """
+                    The cluster still owes a rotation that ends a login [after a leak](docs/use/databases.md#after-a-leak), \
+                    an offboarding or an approved access. Until then, that login works.
+                    """,
+                fix: """
+                    `conclave secret rotate SECRET --end-previous` names what the rotation waits for, and with `--force` \
+                    ends the login now. If you have ended it by hand, run `conclave rotation abandon SECRET`.
                     """)
         case .rotationFailing:
             FindingEntry(

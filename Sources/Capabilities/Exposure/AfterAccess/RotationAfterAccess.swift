@@ -213,12 +213,32 @@ struct RotationAfterAccess: LeaderTask {
             let waitEnd = (request.endedAt ?? state.now).adding(milliseconds: services.overdueMilliseconds)
             if isPersonal, isReplica, state.now < waitEnd { return false }
             reason = notRotatableReason
+        case .ready(let report)
+        where try state.store.level() >= .v0_14 && state.store.rotations.rotatingLogin(of: report.record).shape != nil:
+            isRotated = report.rotation.lastRotatedAt.map { $0 > accessed.lastAccessedAt } == true
+            let leaver = request.requester.name
+            // The request is stored with the leaver's name, so no leader repeats it.
+            let ending = report.rotation.settings?.ending.flatMap {
+                $0.leavers.contains(leaver)
+                    && $0.requestedAt > max(accessed.lastAccessedAt, request.endedAt ?? accessed.lastAccessedAt)
+                    ? $0 : nil
+            }
+            if ending?.isOwed == true { return false }
+            if ending == nil, value.state != .partlyChanged || !isRotated {
+                let wanted = LoginEnding.Request(
+                    oldLogin: value.state == .previousLogin ? .previous : .current, leavers: [leaver])
+                if !isInUse, try await state.startRotation(of: report, token: .random(), ending: wanted) {
+                    node.recordRotation(of: report, .rotateAfterAccess, ["accessRequest": request.id])
+                }
+                return false
+            }
+            reason = ending?.oldLogin == .givenUp ? "its rotation was abandoned" : "its rotation has not replaced it"
         case .ready(let report):
             let lastRotatedAt = report.rotation.lastRotatedAt ?? Timestamp(millisecondsSince1970: 0)
             isRotated = lastRotatedAt > accessed.lastAccessedAt
             let token = try state.store.exposure.nextToken(for: report, after: request.id)
             if let token, value.state != .partlyChanged || !isRotated {
-                // Applications get time to read the new login before the previous one ends.
+                // No gate knows the logins of a user's own function, so applications get time to read the new one.
                 let pauses = value.state == .previousLogin && !isPersonal
                 let pauseEnd = lastRotatedAt.adding(milliseconds: pauses ? services.graceMilliseconds : 0)
                 if !isInUse, state.now >= pauseEnd, try await state.startRotation(of: report, token: token) {

@@ -156,7 +156,8 @@ struct AccountValues: Sendable {
         else { return search }
         let logins = try KnownLogins(of: record, rotating, shape: shape, isPlanned: planned != nil, in: store)
         (search.owner, search.isEnabled) = (store.secrets.arn(of: record), rotating.isEnabled)
-        (search.dueAt, search.use.purpose) = (rotating.dueAt, rotating.purpose)
+        search.dueAt = rotating.dueAt
+        var leaversCopies: Set<String> = []
         search.query = ValueFilter.Query(logins.searches.map(\.password))
         search.use.hasPassedCheck = logins.hasPassedCheck
         search.use.ending = rotating.hasPendingPassword ? nil : rotating.keepsCurrentLogin ? .previous : .current
@@ -171,7 +172,14 @@ struct AccountValues: Sendable {
             }
             guard !copies.isEmpty else { continue }
             search.sources.insert(value.name[...])
+            if rotating.owedEnding?.leavers.contains(where: value.isWritten(bySession:)) == true {
+                leaversCopies.insert(value.arn)
+            }
             search.use.copies += candidate == row ? copies : try addingRotation(of: value, to: copies)
+        }
+        if let ending = rotating.owedEnding {
+            search.use.purpose = ending.isForced ? .forced : .endingLogin(ignoredCopies: leaversCopies)
+            search.use.owesOnlyPrevious = ending.oldLogin == .previous
         }
         if !logins.searches.isEmpty {
             let listed = Set(search.use.copies.map(\.description))

@@ -100,7 +100,8 @@ extension LoginUseIndex {
             ? ("Each is a follower that lacks the current login.", "Update the followers: \(rotate)")
             : (
                 "Give each copy its own database user, or delete it and let its application read this secret. After a "
-                    + "leak, 'conclave secret rotate --force' rotates at once.", "List the copies: \(rotate) --dry-run"
+                    + "leak, 'conclave secret rotate --end-previous --force' ends the login at once.",
+                "List the copies: \(rotate) --dry-run"
             )
         return Finding(
             CopyFindingCode.rotationHasCopies, subject: "\(owner)", owner: .secret(owner.account, arn: "\(owner)"),

@@ -25,6 +25,12 @@ struct CurrentValue {
     let value: SecretBytes?
     /// Nil for a parameter.
     var record: SecretRecord?
+    /// The ARN of the caller who wrote the value, if it is known.
+    var author: String?
+
+    func isWritten(bySession name: String) -> Bool {
+        author.map { $0.contains(":assumed-role/") && $0.hasSuffix("/" + name) } == true
+    }
 
     var fields: [ValueField] { value.map { ValueField.all(in: $0).filter { !$0.isName } } ?? [] }
 
@@ -50,7 +56,8 @@ extension ExposureQueries {
             generation != nil && material == nil
             ? nil : try store.secrets.valueCipher.plaintext(of: stored, under: material)
         return CurrentValue(
-            name: record.name.rawValue, arn: store.secrets.arn(of: record).description, value: value, record: record)
+            name: record.name.rawValue, arn: store.secrets.arn(of: record).description, value: value, record: record,
+            author: record.version(labelled: .current)?.author)
     }
 
     private func currentParameter(at key: [UInt8]) throws -> CurrentValue? {
@@ -58,7 +65,8 @@ extension ExposureQueries {
             guard let id = try store.parameters.id(at: key, in: txn),
                 let version = try store.parameters.decryptedCurrentVersion(of: id, in: txn)
             else { return nil }
-            return CurrentValue(name: "ssm:" + id.name.path, arn: id.arn(in: store.scope), value: version.value)
+            return CurrentValue(
+                name: "ssm:" + id.name.path, arn: id.arn(in: store.scope), value: version.value, author: version.author)
         }
     }
 }

@@ -1,6 +1,7 @@
 internal import API
 internal import AuditRecords
 internal import AuditTrail
+internal import CommandLine
 internal import Crypto
 internal import LMDB
 internal import Operator
@@ -11,9 +12,9 @@ internal import State
 /// Whether the cluster can rotate an exposed value now.
 enum Rotatability: Sendable {
     case ready(RotationReport)
-    case inProgress(isFailing: Bool)
+    case inProgress(RotationReport)
     /// The secret has a rotation, which must wait. The reason completes "It is not rotated because ...".
-    case held(reason: String)
+    case held(RotationReport, reason: String)
     case impossible(reason: String)
 
     /// Applies the holds of scheduled rotations. For a follower, the answer is about its owner.
@@ -34,9 +35,9 @@ enum Rotatability: Sendable {
         } else if report.rotation.settings?.isEnabled != true {
             self = .impossible(reason: "its rotation is off")
         } else if let reason = try Self.hold(of: report, services) {
-            self = .held(reason: reason)
-        } else if let run = report.rotation.run {
-            self = .inProgress(isFailing: run.failureCount > 0)
+            self = .held(report, reason: reason)
+        } else if report.rotation.run != nil {
+            self = .inProgress(report)
         } else {
             self = .ready(report)
         }
@@ -62,8 +63,15 @@ enum Rotatability: Sendable {
     /// Why the value cannot be rotated now; nil if it can, or is being rotated.
     var notRotatableReason: String? {
         switch self {
-        case .held(let reason), .impossible(let reason): reason
+        case .held(_, let reason), .impossible(let reason): reason
         case .ready, .inProgress: nil
+        }
+    }
+
+    var report: RotationReport? {
+        switch self {
+        case .ready(let report), .inProgress(let report), .held(let report, _): report
+        case .impossible: nil
         }
     }
 
@@ -72,8 +80,9 @@ enum Rotatability: Sendable {
     /// Why a rotation that can still succeed has not done so yet. Completes "It is not rotated because ...".
     var delayReason: String? {
         switch self {
-        case .held(let reason): reason
-        case .inProgress(let isFailing): isFailing ? "its rotation fails" : "no runner has finished its rotation"
+        case .held(_, let reason): reason
+        case .inProgress(let report):
+            report.rotation.failingSince != nil ? "its rotation fails" : "no runner has finished its rotation"
         case .ready: "its rotation has not started"
         case .impossible: nil
         }
@@ -110,12 +119,20 @@ extension NodeContext {
 extension StateHandle {
     /// Starts a rotation with the secret's own function. Does nothing if the version `token` exists.
     ///
+    /// - Parameter ending: Leaves the rotations to the scheduler, which waits for the login's dependants.
     /// - Returns: False if the state machine rejected the command.
-    func startRotation(of report: RotationReport, token: VersionID) async throws -> Bool {
+    func startRotation(of report: RotationReport, token: VersionID, ending: LoginEnding.Request? = nil) async throws
+        -> Bool
+    {
         guard let function = report.rotation.settings?.function else { return false }
         // A version that is left with AWSPENDING may be in use, so only a rotation that finishes it is accepted.
-        let unfinished = report.record.unfinishedVersion
-        let command = RotationCommand.rotate(function: function, nil, .now(token: unfinished ?? token))
+        let token = report.record.unfinishedVersion ?? token
+        let level = try store.level()
+        guard let start = ending.map({ RotationCommand.Start($0, orToken: token, at: level) }) ?? .now(token: token)
+        else {
+            throw CommandFailure(LoginEnding.upgradeAdvice)
+        }
+        let command = RotationCommand.rotate(function: function, nil, start)
         let outcome = try await proposeAndWait(.rotation(report.record.reference, command), in: report.record.account)
         if case .failed = outcome { return false }
         return true

@@ -85,7 +85,9 @@ struct FindValueCommand: ParsableCommand {
         let rows = result.matches.map {
             [
                 $0.account, $0.name, $0.member ?? "-", $0.match.rawValue, $0.version, $0.isCurrent ? "yes" : "no",
-                ($0.labels.filter { $0 != "AWSCURRENT" } + [$0.note].compactMap { $0 }).joined(separator: ", "),
+                ($0.labels.filter { $0 != "AWSCURRENT" }
+                    + [$0.note, $0.loginWorks.map { _ in "login still works" }].compactMap { $0 }).joined(
+                        separator: ", "),
             ]
         }
         var text =
@@ -93,7 +95,9 @@ struct FindValueCommand: ParsableCommand {
             ? "The value was not found. "
             : TextTable.text(["ACCOUNT", "NAME", "MEMBER", "MATCH", "VERSION", "CURRENT", "NOTE"], rows)
         text += "Searched \(result.searchedVersions.counted("version")).\n"
-        if !result.matches.contains(where: \.isCurrent) {
+        if result.matches.contains(where: { $0.isCurrent || $0.loginWorks == true }) {
+            text += "If a secret has a rotation, 'conclave secret rotate NAME --end-previous' ends the leaked value.\n"
+        } else {
             text += (result.coverage ?? []).map { $0 + "\n" }.joined()
             text += "If the input is a whole URL or file, also search for the password alone.\n"
         }

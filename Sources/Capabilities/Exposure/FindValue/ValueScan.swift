@@ -3,6 +3,7 @@ internal import Encodings
 internal import LMDB
 internal import ParameterStore
 internal import Replicas
+internal import Rotation
 internal import Secrets
 internal import State
 
@@ -21,6 +22,8 @@ struct ValueSearchResult: Codable {
         let match: ValueMatcher.Kind
         /// Says that the holder is deleted, replaced or a replica.
         let note: String?
+        /// True if the version is not current, but the database still accepts its login; otherwise nil.
+        let loginWorks: Bool?
     }
 
     struct Omission: Codable {
@@ -157,14 +160,17 @@ struct ValueScan {
         for version in history.versions.reversed() {
             guard let value = version.value else { continue }
             part.searchedVersions += 1
-            for (path, kind) in matcher.matches(in: value, isStringList: version.isStringList) {
+            let matches = matcher.matches(in: value, isStringList: version.isStringList)
+            let loginWorks = try !matches.isEmpty && !version.isCurrent && hasWorkingLogin(version, of: history)
+            for (path, kind) in matches {
                 try countResult()
                 part.matches.append(
                     .init(
                         arn: history.arn, account: history.account.description, name: history.name, version: version.id,
                         labels: version.labels, isCurrent: version.isCurrent && region == nil,
                         createdAt: UTCTime(millisecondsSince1970: version.createdAt.millisecondsSince1970).text,
-                        member: path.isEmpty ? nil : path, match: kind, note: note))
+                        member: path.isEmpty ? nil : path, match: kind, note: note, loginWorks: loginWorks ? true : nil)
+                )
             }
         }
         if case let count = history.versions.count(where: { $0.value == nil }), count > 0 {
@@ -175,6 +181,15 @@ struct ValueScan {
         resourceCount += 1
         guard resourceCount.isMultiple(of: Self.resourcesPerPart) else { return }
         guard send(exchange(&part, with: ValueSearchResult())) else { throw Stopped() }
+    }
+
+    private func hasWorkingLogin(_ version: ValueHistory.Version, of history: ValueHistory) throws -> Bool {
+        guard
+            try store.exposure.loginKind(of: history.arn) == .shared
+                || store.exposure.owner(ofFollower: history.arn) != nil
+        else { return false }
+        let known = AccessedVersions(versionIDs: [version.id], lastAccessedAt: version.createdAt)
+        return try store.exposure.exposedValue(history.arn, known).map { $0.state <= .previousLogin } == true
     }
 
     private mutating func countResult() throws {

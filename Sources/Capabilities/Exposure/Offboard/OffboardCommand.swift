@@ -3,6 +3,8 @@ package import ArgumentParser
 internal import CommandLine
 internal import Identities
 internal import Operator
+internal import Rotation
+internal import RotationClient
 internal import SignIn
 
 /// `conclave access offboard`
@@ -14,7 +16,7 @@ package struct OffboardCommand: AsyncParsableCommand {
             First disable the person at the provider, or they can sign in again and use their teams' grants. On a node \
             the command covers all accounts of this region; from another machine, your account.
 
-            The exit status is 1 if a step failed, or a region that shares the account has not confirmed that their \
+            The exit status is 1 if a step failed, a login that --rotate should end still works, or a region that shares the account has not confirmed that their \
             access has ended there too. It is 2 if the list may be incomplete: audit records are missing, \
             or a secret or parameter cannot be read. If old records are gone, the command also lists what the person \
             could have read then.
@@ -22,11 +24,6 @@ package struct OffboardCommand: AsyncParsableCommand {
             Example:
               conclave access offboard alice@example.org --dry-run
             """)
-
-    /// The longest wait for the next rotation to finish.
-    private static let rotationTimeout = Duration.seconds(120)
-    /// One round for a pending version that the person knows, and one for each of two alternating users.
-    private static let rotationRoundsMax = 3
 
     @OptionGroup var options: AdminQueryOptions
 
@@ -38,8 +35,8 @@ package struct OffboardCommand: AsyncParsableCommand {
 
     @Flag(
         help: """
-            Rotate the secrets that the person read or wrote, if they have a rotation, and wait for it. With \
-            alternating users or Valkey that takes two rotations, after which applications must read the secret again. \
+            Rotate the secrets that the person read or wrote, if they have a rotation, and wait until the logins that \
+            they know have ended. Each rotation waits for the applications that still use the login which it ends. \
             A personal login that they read is rotated without this flag too.
             """)
     var rotate = false
@@ -47,9 +44,18 @@ package struct OffboardCommand: AsyncParsableCommand {
     @Flag(help: "Like --rotate, and also rotate the secrets that they could have read before the audit trail begins.")
     var rotatePossible = false
 
+    @Option(
+        help: .init(
+            "How long to wait for the next secret's rotations. (default: \(EndingWait.defaultTimeoutSeconds))",
+            valueName: "seconds"))
+    var timeoutSeconds: String?
+
     package init() {}
 
     package func run() async throws {
+        let timeout = try timeoutSeconds.map {
+            try RawSetting(text: $0, origin: "--timeout-seconds").parse(SettingParser.seconds(in: 1...86_400))
+        }
         let transport = try options.connect()
         var report = OffboardReport(access: try await transport.findPerson(person), isDryRun: dryRun)
         if case .api = transport { report.coversAllAccounts = false }
@@ -64,7 +70,7 @@ package struct OffboardCommand: AsyncParsableCommand {
         }
         do {
             report.exposure = try await transport.exposure(of: report.access)
-            if rotate, !dryRun { try await rotateValues(&report, by: transport) }
+            if rotate, !dryRun { try await rotateValues(&report, by: transport, timeout) }
         } catch {
             report.failures.append("Cannot list what the person knows: \(error)")
         }
@@ -116,19 +122,19 @@ package struct OffboardCommand: AsyncParsableCommand {
         report.failures += failures
     }
 
-    private func rotateValues(_ report: inout OffboardReport, by transport: QueryTransport) async throws {
+    private func rotateValues(_ report: inout OffboardReport, by transport: QueryTransport, _ timeoutSeconds: Int?)
+        async throws
+    {
         var failedARNs: Set<String> = []
-        for round in 1...Self.rotationRoundsMax {
-            // Another rotation would not change the part that the first one has left.
+        // Only its first rotation shows whether a user's own function leaves the previous login working.
+        for isFirstPass in [true, false] {
             let possibleValues = rotatePossible ? report.exposure?.possibleValues ?? [] : []
             let values = ((report.exposure?.values ?? []) + possibleValues).filter {
                 $0.notRotatableReason == nil && $0.state != .notCompared && !failedARNs.contains($0.arn)
-                    && (round == 1 || $0.state != .partlyChanged)
+                    && (isFirstPass || $0.state == .previousLogin)
             }
             guard !values.isEmpty else { return }
-            var seen: Set<String> = []
-            let arns = values.map { $0.ownerArn ?? $0.arn }.filter { seen.insert($0).inserted }
-            let failures = await rotateAndWait(arns, by: transport)
+            let failures = await endLogins(in: values, knownTo: report.access.names, by: transport, timeoutSeconds)
             for value in values {
                 if let failure = failures[value.ownerArn ?? value.arn] {
                     failedARNs.insert(value.arn)
@@ -140,32 +146,47 @@ package struct OffboardCommand: AsyncParsableCommand {
             }
             report.exposure = try await transport.exposure(of: report.access)
         }
+        for value in report.exposure?.values ?? []
+        where value.state == .previousLogin && report.rotated.contains(value.arn) && !failedARNs.contains(value.arn) {
+            report.failures.append(
+                "The previous login of \(value.name) still works. Change its password in the database.")
+        }
     }
 
-    /// - Returns: The cause of each rotation that has not succeeded, by the secret's ARN.
-    private func rotateAndWait(_ arns: [String], by transport: QueryTransport) async -> [String: String] {
+    /// - Returns: The cause for each secret whose rotations have not all succeeded, by its ARN.
+    private func endLogins(
+        in values: [ListExposedValues.Value], knownTo person: PersonNames, by transport: QueryTransport,
+        _ timeoutSeconds: Int?
+    ) async -> [String: String] {
         let progress = ProgressLine("Rotating")
         defer { progress.end() }
         var failures: [String: String] = [:]
-        for arn in arns {
-            do { try await transport.startRotation(of: arn) } catch { failures[arn] = "\(error)" }
+        let secrets = Dictionary(grouping: values) { $0.ownerArn ?? $0.arn }.sorted { $0.key < $1.key }
+        for (arn, values) in secrets {
+            let request = RotateExposedSecretRequest(
+                arn: arn,
+                knowsOnlyPrevious: values.allSatisfy { $0.state == .previousLogin && $0.isPersonalLogin != true },
+                leavers: person.sessionNames.suffix(LoginEnding.leaverCountMax))
+            do { try await transport.startRotation(request) } catch { failures[arn] = "\(error)" }
         }
-        var deadline = ContinuousClock.now + Self.rotationTimeout
-        for (index, arn) in arns.enumerated() where failures[arn] == nil {
-            progress.update("Rotating", done: index, of: arns.count)
+        var wait = EndingWait(timeoutSeconds: timeoutSeconds)
+        for (index, (arn, values)) in secrets.enumerated() where failures[arn] == nil {
+            progress.update("Rotating", done: index, of: secrets.count)
+            let name = values.first { $0.arn == arn }?.name ?? arn
             do {
-                var state = try await transport.rotationProgress(of: arn)
-                while state == .running, .now < deadline {
-                    try await Task.sleep(for: .milliseconds(300))
-                    state = try await transport.rotationProgress(of: arn)
+                var (state, obstacles) = try await transport.rotationProgress(of: arn)
+                while state == .running, wait.continues(for: name, obstacles) {
+                    try await Task.sleep(for: .milliseconds(obstacles.phrases.isEmpty ? 300 : 1_000))
+                    (state, obstacles) = try await transport.rotationProgress(of: arn)
                 }
-                guard state != .finished else {
-                    deadline = .now + Self.rotationTimeout
-                    continue
+                switch state {
+                case .finished: wait = EndingWait(timeoutSeconds: timeoutSeconds)
+                case .running: failures[arn] = "the old value still works. " + EndingWait.advice(for: name, obstacles)
+                case .failing:
+                    failures[arn] =
+                        "its rotation fails, and the cluster keeps trying; see 'conclave rotation show', and run this "
+                        + "command again afterwards"
                 }
-                failures[arn] =
-                    "its rotation \(state == .failing ? "fails" : "has not finished"), and the cluster keeps trying; "
-                    + "see 'conclave rotation show', and run this command again afterwards"
             } catch {
                 failures[arn] = "its rotation has started, but cannot be watched: \(error)"
             }

@@ -49,7 +49,7 @@ struct OffboardReport: Encodable {
             reach += """
                 Not checked: what they read, wrote or granted in \(access.otherRegions.joined(separator: ", ")), which \
                 may work here too. Only the region where they read a secret lists it; if it is a replica there, run \
-                'conclave secret rotate NAME' in its primary region.
+                'conclave secret rotate NAME --end-previous' in its primary region.
 
                 """
         }

@@ -5,6 +5,8 @@ internal import CommandLine
 internal import IAM
 internal import Identities
 internal import Operator
+internal import Rotation
+internal import RotationClient
 internal import Secrets
 internal import State
 
@@ -64,9 +66,11 @@ struct RemovePersonalGrantsRequest: AdminRequest {
     }
 }
 
-/// Starts a rotation, unless one is in progress, so that an exposed value stops working.
+/// Has the cluster rotate a secret until an exposed value stops working.
 struct RotateExposedSecretRequest: AdminRequest {
     let arn: String
+    var knowsOnlyPrevious: Bool?
+    var leavers: [String]?
 
     static let path = ["offboard", "_0", "rotate"]
     static let impact = AdminImpact.intended
@@ -79,9 +83,11 @@ struct RotateExposedSecretRequest: AdminRequest {
         }
         let rotatability = try Rotatability(of: arn, services)
         if let notRotatableReason = rotatability.notRotatableReason { throw CommandFailure(notRotatableReason) }
-        if case .ready(let report) = rotatability,
-            try await !services.stateHandle.startRotation(of: report, token: .random())
-        {
+        let request = LoginEnding.Request(
+            oldLogin: knowsOnlyPrevious == true ? .previous : .current, leavers: leavers ?? [])
+        guard let report = rotatability.report,
+            try await services.stateHandle.startRotation(of: report, token: .random(), ending: request)
+        else {
             throw CommandFailure("the secret has just changed; run the command again")
         }
     }
@@ -98,8 +104,23 @@ struct GetRotationProgressRequest: AdminRequest {
 
     func answer(on node: NodeContext) async throws -> Answer {
         let services = try await node.caughtUpServices()
-        guard case .inProgress(let isFailing) = try Rotatability(of: arn, services) else { return .finished }
-        return isFailing ? .failing : .running
+        let rotation = try Rotatability(of: arn, services).report?.rotation
+        if let run = rotation?.run { return run.failureCount > 0 ? .failing : .running }
+        return rotation?.owedEnding == nil ? .finished : .running
+    }
+}
+
+struct GetRotationObstaclesRequest: AdminRequest {
+    let arn: String
+
+    static let path = ["offboard", "_0", "rotationObstacles"]
+    static let impact = AdminImpact.harmless
+    var auditFields: AuditFields? { nil }
+
+    func answer(on node: NodeContext) async throws -> RotationObstacles {
+        let services = try await node.caughtUpServices()
+        guard case .ready(let report) = try Rotatability(of: arn, services) else { return RotationObstacles() }
+        return try await services.state.obstacles(toRotationOf: report.record.key)
     }
 }
 

@@ -3,6 +3,7 @@ internal import AccessRequestClient
 internal import CommandLine
 internal import JSON
 internal import Operator
+internal import RotationClient
 internal import Secrets
 internal import State
 
@@ -123,30 +124,41 @@ extension QueryTransport {
         }
     }
 
-    /// Succeeds if a rotation is in progress already, such as the one that follows an ended request.
-    func startRotation(of arn: String) async throws {
+    /// Succeeds if a rotation is in progress already, which a cluster below level `.v0_14` refuses to join.
+    func startRotation(_ request: RotateExposedSecretRequest) async throws {
         do {
             switch self {
-            case .adminSocket(let node): try node.send(RotateExposedSecretRequest(arn: arn))
+            case .adminSocket(let node): try node.send(request)
             case .api(let client):
                 let token = VersionID.random().rawValue
                 _ = try await client.call("RotateSecret", isIdempotent: true) { json in
-                    json.member("SecretId", arn)
+                    json.member("SecretId", request.arn)
                     json.member("ClientRequestToken", token)
+                    json.member("EndPrevious", true)
+                    json.member("OldLogin", request.knowsOnlyPrevious == true ? "previous" : "current")
+                    json.array("Leavers", request.leavers ?? []) { $0.string($1) }
                 }.successBody()
             }
         } catch {
-            guard (try? await rotationProgress(of: arn)) ?? .finished != .finished else { throw error }
+            guard (try? await rotationProgress(of: request.arn).0) ?? .finished != .finished else { throw error }
         }
     }
 
-    func rotationProgress(of arn: String) async throws -> GetRotationProgressRequest.Answer {
+    func rotationProgress(of arn: String) async throws -> (GetRotationProgressRequest.Answer, RotationObstacles) {
         switch self {
-        case .adminSocket(let node): return try node.send(GetRotationProgressRequest(arn: arn))
+        case .adminSocket(let node):
+            let progress = try node.send(GetRotationProgressRequest(arn: arn))
+            let obstacles = progress == .running ? try? node.send(GetRotationObstaclesRequest(arn: arn)) : nil
+            return (progress, obstacles ?? RotationObstacles())
         case .api(let client):
-            let rotation = try await client.callConclave("DescribeRotation", ["SecretId": arn])
-            guard rotation["VersionId"] != nil else { return .finished }
-            return rotation["Failures"]?.integer(in: 1...Int.max) == nil ? .running : .failing
+            let status = try await client.call("DescribeRotation", of: "Conclave", isIdempotent: true) { json in
+                json.member("SecretId", arn)
+                json.member("ListDependants", true)
+            }.successBody()
+            let isOwed = ["pending", "current", "previous"].contains(status["EndPrevious"]?["OldLogin"]?.text)
+            let isFailing = status["Failures"]?.integer(in: 1...Int.max) != nil
+            let isRunning = isOwed || status["VersionId"] != nil
+            return (isFailing ? .failing : isRunning ? .running : .finished, RotationObstacles(status: status))
         }
     }
 }

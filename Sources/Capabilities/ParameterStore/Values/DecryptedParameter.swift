@@ -10,6 +10,7 @@ package struct DecryptedParameter {
     package struct Version {
         package let number: Int64
         package let createdAt: Timestamp
+        package let author: String
         package let labels: [String]
         package let isStringList: Bool
         /// Nil if the version's KMS key is deleted. A disabled key still decrypts.
@@ -64,7 +65,7 @@ extension ParameterQueries {
         if let generation = version.value.generation { material = try store.kms.material(generation, in: txn) }
         let isKeyDeleted = version.value.generation != nil && material == nil
         return DecryptedParameter.Version(
-            number: version.number, createdAt: version.createdAt,
+            number: version.number, createdAt: version.createdAt, author: version.author,
             labels: labels.filter { $0.version == version.number }.map(\.name),
             isStringList: version.settings.type == .stringList,
             value: isKeyDeleted

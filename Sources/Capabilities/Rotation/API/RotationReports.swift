@@ -38,7 +38,8 @@ enum DescribeRotation: SecretOperation {
         }.flatMap { status, login throws(APIError) in
             var status = status
             status.binding = try call.visibleBinding(of: status.report)
-            guard login.shape != nil else { return .now(status) }
+            // A user's own function has no dependants but its readers.
+            guard login.shape != nil || login.owedEnding?.oldLogin == .previous else { return .now(status) }
             return try call.loginUse(of: status.arn.secretKey).map { [status] use throws(APIError) in
                 try adding(use, isDue: login.dueAt.map { $0 <= call.now } == true, to: status, input, call)
             }
@@ -58,10 +59,10 @@ enum DescribeRotation: SecretOperation {
         use.copies = use.copies.filter(isTold)
         use.keepHolders { [arn = status.arn.description] in $0.arn == arn || isTold($0) }
         let mayRead = call.mayRead(SecretAddress(key: status.arn.secretKey, suffix: status.arn.suffix))
-        let dependants = use.dependants(for: input.endsPrevious ? .endingLogin(ignoredCopies: []) : .manual)
+        let dependants = input.endsPrevious ? use.dependantsOfEnding() : use.dependants(for: .manual)
         status.copyCount = dependants.copies.count
         status.holders = HolderReport(of: use, dependants, namesHolders: mayRead)
-        if isDue { status.waitsFor = use.dependants(for: use.purpose).phrases(namingHolders: mayRead) }
+        if isDue { status.waitsFor = use.dependants(for: use.purpose).obstacles(namingHolders: mayRead) }
         if input.isForced, mayRotate {
             status.holders?.auditForce(copies: [], unreadableCopyCount: dependants.copies.count, call)
         }
@@ -152,11 +153,13 @@ struct RotationStatus: OutputStructure {
     private var isSwitchingOver = false
     private let login: LoginReport
     private var isPersonalLogin = false
+    /// Nil for a user's own function.
+    private var previousLoginWorks: Bool?
     /// How many copies a rotation by hand would end; nil unless the caller has asked about a shared login.
     var copyCount: Int?
     var holders: HolderReport?
     /// What holds back a rotation that is due.
-    var waitsFor: [String] = []
+    var waitsFor = RotationObstacles()
     private var followers: FollowerReport?
 
     init(of record: SecretRecord, hasDetails: Bool, gate: (any RotationGate)?, at now: Timestamp, in store: StateStore)
@@ -168,8 +171,10 @@ struct RotationStatus: OutputStructure {
         login = try LoginReport(of: report, at: now, in: store)
         if hasDetails {
             followers = try FollowerReport(of: report, in: store)
-            isPersonalLogin = try store.environment.read { txn in
-                try store.rotations.loginKind(of: report.rotation, in: txn) == .personal
+            let (kind, loginKind) = try store.rotations.functionKinds(of: report.rotation)
+            isPersonalLogin = loginKind == .personal
+            if report.rotation.lastRotatedAt != nil, kind != nil || loginKind == nil {
+                previousLoginWorks = kind == .addsLogin
             }
         }
         guard let gate, report.state != .off, report.state != .paused else { return }
@@ -191,7 +196,16 @@ struct RotationStatus: OutputStructure {
         if isPersonalLogin { json.member("PersonalLogin", true) }
         if let copyCount { json.member("CopyCount", Int64(copyCount)) }
         holders?.write(to: &json)
-        if !waitsFor.isEmpty { json.array("WaitsFor", waitsFor) { $0.string($1) } }
+        if !waitsFor.phrases.isEmpty { json.array("WaitsFor", waitsFor.phrases) { $0.string($1) } }
+        if waitsFor.areOnlyReaders { json.member("WaitsOnlyForReaders", true) }
+        if let previousLoginWorks { json.member("PreviousLoginWorks", previousLoginWorks) }
+        if let ending = rotation.settings?.ending {
+            json.object("EndPrevious") { json in
+                json.member("OldLogin", "\(ending.oldLogin)")
+                json.member("RequestDate", ending.requestedAt)
+                if ending.isForced { json.member("Forced", true) }
+            }
+        }
         if rotation.isDormant { json.member("Dormant", true) }
         RotationSummary(rotation).write(to: &json)
         if let due = rotation.nextTryAt(secret: report.record.number) { json.member("NextTryDate", due) }

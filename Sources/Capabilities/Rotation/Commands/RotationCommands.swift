@@ -85,7 +85,9 @@ package enum RotationCommands {
         static let configuration = CommandConfiguration(
             commandName: "abandon", abstract: "Abandon a rotation, and remove AWSPENDING from its version.",
             discussion: """
-                If setSecret has run, the database may have the new password. That password stays readable by the version's id.
+                If setSecret has run, the database may have the new password. That password stays readable by the version's id. \
+                If no rotation is under way, the command gives up the rotations that \
+                'secret rotate --end-previous' or an offboarding has left to the cluster.
 
                 Example:
                   conclave rotation abandon prod/shop/db

@@ -21,8 +21,19 @@ package struct HolderReport: Sendable {
 
     init(of use: LoginUse, _ dependants: LoginDependants, namesHolders: Bool) {
         let blocking = Set(dependants.holders.map(\.hold))
+        // A reader has told nothing about itself, so its user or role stands for the program.
+        let readers: [Row] = dependants.readers.map {
+            (
+                Hold(
+                    host: "(unknown host)", program: $0, caller: $0, callerKind: .application, followsAtOnce: false,
+                    versions: []), .previous, true
+            )
+        }
+        let holders: [Row] = dependants.holders.map {
+            ($0.hold, $0.has(use.endedLogin) ? use.endedLogin : .current, true)
+        }
         rows =
-            dependants.holders.map { ($0.hold, use.endedLogin, true) }
+            holders + readers
             + use.holders.filter { !blocking.contains($0.hold) }.map {
                 ($0.hold, [.ended, .previous, .current].first(where: $0.has), false)
             }
@@ -84,6 +95,16 @@ extension Call {
         guard let source = services.state.loginUses else { return .now(LoginUse()) }
         return try holds().flatMap { holds throws(APIError) in
             try readOffloaded(as: .query) { _ in try source.use(of: secret, planned: planned, holds: holds) }
+        }.flatMap { use in
+            staleReaders(of: secret).map {
+                var use = use
+                use.readers = $0
+                return use
+            }
         }
+    }
+
+    func staleReaders(of secret: SecretKey) -> Reply<[String]> {
+        .later(eventLoop.makeFutureWithTask { [state = services.state] in try await state.staleReaders(of: secret) })
     }
 }

@@ -47,17 +47,21 @@ package struct LoginDependants: Sendable {
     /// Returns what the rotation waits for, each as the object of "waits for".
     package func phrases(namingHolders: Bool) -> [String] {
         let programs = namingHolders ? holders.summary : holders.processCount.counted("running program")
+        let readerNames =
+            namingHolders && readers.count <= 5 ? readers.joined(separator: ", ") : readers.count.counted("caller")
         return [
             holders.isEmpty ? nil : "a restart or the end of \(programs)",
             copies.isEmpty ? nil : "the removal of the login from \(copies.count.counted("other value"))",
             isComplete ? nil : "running programs to report again, since a node has started or does not answer",
-        ].compactMap { $0 } + readers
+            readers.isEmpty
+                ? nil : "a read of the new login by \(readerNames), for at most ten minutes after the rotation",
+        ].compactMap { $0 }
     }
 }
 
 extension LoginUse {
     package func dependants(for purpose: LoginDependants.Purpose) -> LoginDependants {
-        guard let ending, purpose != .forced else { return LoginDependants() }
+        guard let ending, purpose != .forced else { return LoginDependants(readers: purpose == .forced ? [] : readers) }
         var result = LoginDependants(readers: readers, isComplete: areHoldersComplete || endedLogin == nil)
         // Two rotations of one login end each other's passwords, so a copy that rotates itself always counts.
         result.copies = copies.filter {
@@ -70,6 +74,19 @@ extension LoginUse {
             result.copies.removeAll { ignoredCopies.contains($0.arn) }
             result.holders.removeAll { $0.hold.callerKind != .application }
         }
+        return result
+    }
+
+    /// Returns what all rotations of `EndPrevious` would lock out if they did not wait.
+    func dependantsOfEnding() -> LoginDependants {
+        var result = dependants(for: .endingLogin(ignoredCopies: []))
+        guard ending != .current, !owesOnlyPrevious else { return result }
+        var later = self
+        later.ending = .current
+        let last = later.dependants(for: .endingLogin(ignoredCopies: []))
+        let listed = Set(result.holders.map(\.hold))
+        result.copies += last.copies.filter { [copies = Set(result.copies)] in !copies.contains($0) }
+        result.holders += last.holders.filter { !listed.contains($0.hold) }
         return result
     }
 

@@ -15,10 +15,12 @@ package struct LoginUse: Sendable {
     /// Set by ``addHolders(from:)``.
     package var holders: [LoginHolder] = []
     var areHoldersComplete = true
-    /// Programs without a hold that may still use the previous login, each as the object of "waits for".
+    /// See ``StaleReaderSource``.
     package var readers: [String] = []
     /// Of the rotation that the scheduler starts next.
     package var purpose = LoginDependants.Purpose.schedule
+    /// Whether an open ``LoginEnding`` has only the previous login left to end.
+    package var owesOnlyPrevious = false
     package var hasPreviousLogin = false
     /// The login that the next rotation ends. Nil once a rotation has a pending password, since finishing it may be
     /// what repairs a lockout.

@@ -18,7 +18,7 @@ package struct RotatingLogin: Sendable {
     package var hasPendingPassword = false
     /// When the scheduler begins the next rotation. Nil while one is under way.
     package var dueAt: Timestamp?
-    package var purpose = LoginDependants.Purpose.schedule
+    package var owedEnding: LoginEnding?
     /// When a rotation or a check last logged in.
     package var passedAt: Timestamp?
 }
@@ -36,6 +36,7 @@ extension RotationQueries {
             if rotation.run == nil, rotation.login?.holdsRotation != true {
                 login.dueAt = rotation.nextTryAt(secret: record.number)
             }
+            login.owedEnding = rotation.owedEnding
             let lastTest = rotation.events.last { $0.kind == .testSucceeded }
             login.passedAt = [rotation.lastRotatedAt, rotation.evidence?.passedAt, lastTest?.at].compactMap { $0 }.max()
             guard let source = rotation.functionSource, let kind = try databaseFunctionKind(of: rotation, in: txn),

@@ -50,7 +50,8 @@ extension RotationPlanner {
         }
         guard result.status != .refused || result.refusal?.code == .copies else { return }
         let (readable, use) = (result.copySearch.copies, result.copySearch.use)
-        let blocking = told(result.status == .unchanged ? dependants : unfollowedCopies)
+        let ended = input.endsPrevious ? use.dependantsOfEnding().copies.filter { !isFollower($0) } : dependants
+        let blocking = told(result.status == .unchanged ? ended : unfollowedCopies)
         result.copies = readable.filter(Set(blocking).contains).map(\.description)
         result.unreadableCopyCount = blocking.count - result.copies.count
         result.possibleCopies = readable.filter { !$0.isCertain }.map(\.description)
@@ -75,7 +76,7 @@ extension RotationPlanner {
         }
         let readable = Set(result.copySearch.copies.map(\.arn) + [result.arn.description])
         if !use.hasPassedCheck { use.keepHolders { readable.contains($0.arn) } }
-        let dependants = use.dependants(for: input.endsPrevious ? .endingLogin(ignoredCopies: []) : .manual)
+        let dependants = input.endsPrevious ? use.dependantsOfEnding() : use.dependants(for: .manual)
         result.holders = HolderReport(of: use, dependants, namesHolders: true)
     }
 

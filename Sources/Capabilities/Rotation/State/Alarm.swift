@@ -119,14 +119,14 @@ extension RotationQueries {
         }
     }
 
-    /// Whether the alarm begins a rotation, as opposed to a retry or a login check.
+    /// Whether the alarm begins a rotation that can wait, as opposed to a forced one, a retry or a login check.
     private func beginsRotation(of secret: SecretKey, at dueTime: Timestamp, in txn: borrowing ReadTransaction) throws
         -> Bool
     {
         guard let record = try store.secrets.record(secret, in: txn),
             let rotation = try rotation(of: record.number, in: txn)
         else { return false }
-        return rotation.run == nil && rotation.login?.holdsRotation != true
+        return rotation.run == nil && rotation.owedEnding?.isForced != true && rotation.login?.holdsRotation != true
             && rotation.login?.postponedCheckAt != dueTime
     }
 

@@ -30,6 +30,7 @@ final class RotationFindings: Sendable {
     private let store: StateStore
     private let lockouts: LockoutFindings
     private let unscheduledLogins: UnscheduledLoginFindings
+    private let oldLogins: OldLoginFindings
     private let queueHeads = Mutex<[AccountID: QueueHead]>([:])
 
     init(store: StateStore) {
@@ -38,6 +39,7 @@ final class RotationFindings: Sendable {
         dailyChecks = DailyLoginChecks(store: store, names: names)
         neededSecrets = NeededSecrets(store: store, names: names)
         lockouts = LockoutFindings(store: store, names: names)
+        oldLogins = OldLoginFindings(store: store, names: names)
         unscheduledLogins = UnscheduledLoginFindings(store: store, names: names)
     }
 
@@ -47,7 +49,7 @@ final class RotationFindings: Sendable {
     {
         // While the cluster is paused no rotation can proceed, so findings about single rotations are irrelevant.
         if let clusterHold = try store.permissions().rotate.hold {
-            return try [pausedFinding(clusterHold)] + awaitedStandbyFindings(hold)
+            return try [pausedFinding(clusterHold)] + awaitedStandbyFindings(hold) + oldLogins.findings(in: .summary)
         }
         // The check of a write may wait for a runner as long as it likes, since nothing waits for the check.
         let waitingKinds: [RotationGroup.Kind] = [.inProgress, .failing, .loginCheckPending]
@@ -63,6 +65,7 @@ final class RotationFindings: Sendable {
     func findings(in scope: FindingScope, at now: Timestamp) throws -> [Finding] {
         let namedFindings =
             try lockouts.findings(in: scope, at: now) + unscheduledLogins.findings(in: scope)
+            + oldLogins.findings(in: scope)
             + BindingFindings(store: store).findings(in: scope)
             + dailyChecks.findings(in: scope, at: now)
             + NeededSecretFindings(store: store, needs: neededSecrets).findings(in: scope)

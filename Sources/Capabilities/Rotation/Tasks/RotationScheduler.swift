@@ -52,10 +52,20 @@ package struct RotationScheduler: LeaderTask {
             let inUse = try await secretsThatWait(at: now, holds: await cluster.holds(maxAge: maxAge))
             dueCommands = try rotations.dueCommands(by: now, limit: Self.proposalsMax, gate: gate, inUse: inUse)
         }
+        for (index, due) in dueCommands.enumerated().reversed() where try await waitsForReaders(due, at: now) {
+            dueCommands.remove(at: index)
+        }
         // The round after a full batch starts at once.
         if dueCommands.count < Self.proposalsMax { dueCommands += try dailyChecks.dueCommands(by: now, gate: gate) }
         try await state.propose(all: dueCommands, at: now).throwIfAllRefused()
         return dueCommands.count
+    }
+
+    private func waitsForReaders(_ due: (account: AccountID, command: Command), at now: Timestamp) async throws -> Bool
+    {
+        guard let secret = (due.command.value as? SecretRotationCommand)?.secret else { return false }
+        return try await !cluster.staleReaders(of: SecretKey(account: due.account, name: secret.name), ifDueBy: now)
+            .isEmpty
     }
 
     /// Includes the logins that are not due, since one may become due before the alarms are read.

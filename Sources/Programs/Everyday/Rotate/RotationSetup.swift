@@ -39,18 +39,20 @@ struct RotationSetup {
     private let options: LoginOptions
     private let confirmation: Confirmation<PlainConsent>
     private let isForced: Bool
+    /// Whether the cluster starts the rotations, and waits for their dependants itself.
+    private let endsPrevious: Bool
     private let format: OutputFormat
     private var secret: SingleSecretClient
 
     private var client: APIClient { secret.client }
     private var hasOptions: Bool { options.isGiven || member != nil }
-    private var waitsForHolders: Bool { !isForced && !confirmation.isDryRun }
+    private var waitsForHolders: Bool { !isForced && !endsPrevious && !confirmation.isDryRun }
     private var presentFunction: String? { metadata.json["RotationLambdaARN"]?.text }
 
     /// - Parameter answeringRegion: Set if that region answers for the secret in place of the client's own.
     init(
         _ metadata: SecretMetadata, member: String?, _ options: LoginOptions,
-        _ confirmation: Confirmation<PlainConsent>, isForced: Bool,
+        _ confirmation: Confirmation<PlainConsent>, isForced: Bool, endsPrevious: Bool,
         format: OutputFormat, client: SingleSecretClient, answeringRegion: String?
     ) {
         functionClient = answeringRegion.map(client.client.signing(for:)) ?? client.client
@@ -58,7 +60,7 @@ struct RotationSetup {
         self.member = member
         self.options = options
         self.confirmation = confirmation
-        self.isForced = isForced
+        (self.isForced, self.endsPrevious) = (isForced, endsPrevious)
         self.format = format
         secret = client
     }
@@ -132,11 +134,13 @@ struct RotationSetup {
                 json.member("SecretId", metadata.arn)
                 json.member("ListDependants", true)
                 json.member("Force", isForced)
+                json.member("EndPrevious", endsPrevious)
             }.successBody()
         }
     }
 
     private func refuseToLockOut(_ holders: HolderList) throws {
+        guard isForced || !endsPrevious else { return }
         try holders.refuseRotation(of: metadata.name, isForced: isForced, isDryRun: confirmation.isDryRun)
     }
 
@@ -150,6 +154,7 @@ struct RotationSetup {
                     json.member("SecretId", metadata.arn)
                     json.member("FunctionName", ifPresent: function)
                     json.member("Force", isForced)
+                    json.member("EndPrevious", endsPrevious)
                     json.member("Member", ifPresent: member)
                     options.write(to: &json)
                 }.successBody()
@@ -164,13 +169,15 @@ struct RotationSetup {
     private func refuseToEnd(_ copies: [String], unreadableCount: Int) throws {
         let list = PlanView.list(of: copies, unreadableCount: unreadableCount)
         guard !list.isEmpty else { return }
-        guard isForced else {
+        guard isForced || endsPrevious else {
             throw CommandFailure(
                 "\(metadata.name) is not rotated, since these copies of its login would stop working:\(list)\n"
                     + PlanView.advice(on: copies, unreadableCount: unreadableCount)
-                    + "\nAfter a leak, --force rotates at once.")
+                    + "\n--force rotates anyway. After a leak, add --end-previous too.")
         }
-        FileHandles.printToStandardError("These copies of the login do not get the new password:\(list)")
+        FileHandles.printToStandardError(
+            "These copies of the login do not get the new password\(isForced ? "" : ", so its end waits for them"):\(list)"
+        )
     }
 
     private mutating func noLoginAdvice() async throws -> String {
@@ -266,7 +273,7 @@ struct RotationSetup {
         let plan = try await requirePlan(function: function.registration == nil ? function.arn : nil)
         guard !plan.isRefused else { return "its plan is now refused. \(plan.refusal)" }
         // A program may have started since the plan was shown.
-        if !isForced, plan.holders.blockingCount > 0 || !plan.holders.isComplete {
+        if !isForced, !endsPrevious, plan.holders.blockingCount > 0 || !plan.holders.isComplete {
             let names = plan.holders.lines(onlyBlocking: true).joined(separator: "; ")
             return "it would lock out running programs: \(names.isEmpty ? "they are not all known yet" : names)"
         }

@@ -94,7 +94,8 @@ struct SecretRotate: AsyncParsableCommand {
         let described = try await client.send("DescribeSecret")
         let metadata = SecretMetadata(try await client.checkResponse(described))
         var setup = RotationSetup(
-            metadata, member: member, login, confirmation, isForced: force, format: options.format, client: client,
+            metadata, member: member, login, confirmation, isForced: force, endsPrevious: endPrevious,
+            format: options.format, client: client,
             answeringRegion: described.answeringRegion)
         let function: RotationSetup.Function?
         do { function = try await setup.chooseFunction(named: self.function) } catch let follows

@@ -1,0 +1,181 @@
+"""After a leak or an offboarding, the old login ends once the applications have left it, and no sooner."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from collections.abc import Iterator
+
+import pytest
+
+from support.exposure import current_value, enable_rotation, matches, offboard, store_login
+from support.functions import command, rotation
+from support.grants import GrantedUser, Person, call, put_grant
+from support.holds import Hold
+from support.marks import LONG
+from support.node import Node, new_name
+from support.runner import running_runner
+from support.stopped_rotation import RotatedLogin, url_of
+from support.waiting import wait_for
+
+pytestmark = [pytest.mark.about("exposure", "rotation"), LONG]
+
+
+@pytest.fixture(scope="module")
+def node(server: Node, database) -> Iterator[Node]:
+    with running_runner(server, server.directory, "--trust-file", database.authority.file, uses_test_python=False):
+        yield server
+
+
+def set_up(node: Node, database, users: str = "alternating") -> RotatedLogin:
+    login = RotatedLogin(node, database, users, "url")
+    login.cli("rotate", login.name, "--function", login.function, "--yes")
+    return login
+
+
+def hold(login: RotatedLogin, **options) -> Hold:
+    version = login.client.get_secret_value(SecretId=login.name)["VersionId"]
+    return Hold(login.node, (login.arn, version), **options)
+
+
+def end_previous(login: RotatedLogin, *options: str):
+    return command(login.node, "secret", "rotate", login.name, "--end-previous", *options)
+
+
+def rotation_count(node: Node, name: str) -> int:
+    return sum(event["Kind"] == "succeeded" for event in rotation(node, name)["Events"])
+
+
+def wait_until_ended(login: RotatedLogin) -> None:
+    wait_for(lambda: rotation(login.node, login.name)["EndPrevious"]["OldLogin"] == "ended", 60, "the end", every=0.2)
+
+
+def forcing_advice(text: str) -> list[str]:
+    (advice,) = [part for part in text.split("'") if part.endswith("--end-previous --force")]
+    return shlex.split(advice)[1:]
+
+
+def test_plain_rotation_and_find_value_say_that_the_leaked_login_works(node, database):
+    login = RotatedLogin(node, database, "alternating", "url")
+    done = command(node, "secret", "rotate", login.name, "--function", login.function, "--yes")
+    assert "The previous login still works" in done.stdout and "--end-previous" in done.stdout, done
+    assert (False, True) in matches(node, login.first["password"], "isCurrent", "loginWorks")
+
+    done = end_previous(login, "--format", "json")
+    assert done.returncode == 0 and json.loads(done.stdout)["oldLoginWorks"] is False, done
+    assert not database.accepts(login.first) and database.accepts(login.read())
+    assert matches(node, login.first["password"], "isCurrent", "loginWorks") == {(False, None)}
+    done = command(node, "secret", "rotate", login.name, "--format", "json")
+    assert json.loads(done.stdout)["oldLoginWorks"] is True
+
+
+@pytest.mark.parametrize(("users", "count"), [("single", 1), ("alternating", 2)])
+def test_first_rotation_ends_the_login_of_the_set_up(node, database, users, count):
+    login = RotatedLogin(node, database, users, "url")
+    done = end_previous(login, "--function", login.function, "--yes")
+    assert done.returncode == 0 and "no longer works" in done.stdout, done
+    assert not database.accepts(login.first) and rotation_count(node, login.name) == count
+
+
+@pytest.mark.parametrize("way_out", ["restart", "force"])
+def test_holder_keeps_the_leaked_login_alive(node, database, way_out):
+    login = set_up(node, database)
+    leaked = login.read()
+    with hold(login).renewed() as holder:
+        for _ in range(2):
+            done = end_previous(login, "--timeout-seconds", "5")
+            assert done.returncode == 1 and "still works" in done.stderr and "gunicorn on web-1" in done.stderr, done
+        assert database.accepts(leaked) and rotation_count(node, login.name) == 2
+        second = login.read()
+        if way_out == "force":
+            done = command(node, *forcing_advice(done.stderr))
+            assert done.returncode == 0 and "gunicorn on web-1" in done.stderr, done
+        else:
+            login.wait_for_finding("old-login-works")
+            holder.versions = hold(login).versions
+            wait_until_ended(login)
+    assert not database.accepts(leaked) and database.accepts(second) and rotation_count(node, login.name) == 3
+
+
+def test_first_rotation_waits_too_and_copies_are_named(node, database):
+    login = set_up(node, database)
+    leaked, copy = login.read(), new_name("copy")
+    login.client.create_secret(Name=copy, SecretString=url_of(leaked))
+    with hold(login).renewed():
+        login.cli("rotate", login.name)
+        done = end_previous(login, "--timeout-seconds", "3")
+        assert done.returncode == 1 and copy in done.stderr and rotation_count(node, login.name) == 2, done
+        done = end_previous(login, "--force")
+    assert done.returncode == 0 and copy in done.stderr and not database.accepts(leaked), done
+
+
+@pytest.mark.parametrize("is_revoked", [False, True])
+def test_reader_without_a_hold_delays_the_end_for_a_limited_time(node, database, is_revoked):
+    login = set_up(node, database)
+    leaked, user = login.read(), GrantedUser(node, login.name)
+    user.sm.get_secret_value(SecretId=login.name)
+    if is_revoked:
+        user.iam.update_access_key(
+            UserName=user.name, AccessKeyId=user.variables["AWS_ACCESS_KEY_ID"], Status="Inactive"
+        )
+    done = end_previous(login)
+    assert done.returncode == 0 and (user.name in done.stderr) != is_revoked and not database.accepts(leaked), done
+
+
+def test_plain_rotation_refuses_until_a_reader_has_read_again(node, database):
+    login = set_up(node, database)
+    user = GrantedUser(node, login.name)
+    user.sm.get_secret_value(SecretId=login.name)
+    login.cli("rotate", login.name)
+    done = command(node, "secret", "rotate", login.name)
+    assert done.returncode == 1 and user.name in done.stderr, done
+    user.sm.get_secret_value(SecretId=login.name)
+    wait_for(lambda: command(node, "secret", "rotate", login.name).returncode == 0, 6, "the rotation", every=0.5)
+
+
+def test_generated_value_rotates_once(node):
+    name = new_name()
+    node.client().create_secret(Name=name, SecretString="leaked")
+    enable_rotation(node, name)
+    done = command(node, "secret", "rotate", name, "--end-previous")
+    assert done.returncode == 0 and current_value(node, name) != "leaked" and rotation_count(node, name) == 1, done
+
+
+@pytest.mark.parametrize("place", ["laptop", "node"])
+def test_offboarding_waits_for_applications_but_not_for_the_leaver(node, provider, database, place):
+    login = set_up(node, database)
+    team, copy = new_name("team"), new_name("copy")
+    put_grant(node, Team=team, Pattern=login.name)
+    put_grant(node, Team=team, Pattern=copy, Right="write")
+    person, known = Person(node, provider, team), login.read()
+    person.sm.create_secret(Name=copy, SecretString=person.read(login.name))
+    with hold(login, credentials=person.credentials, host="laptop").renewed(), hold(login).renewed() as holder:
+        done = offboard(node, person.email, "--rotate", "--timeout-seconds", "5", place=place)
+        assert done.returncode == 1 and "still works" in done.stderr and "gunicorn on web-1" in done.stderr, done
+        assert "laptop" not in done.stderr and forcing_advice(done.stderr) and database.accepts(known)
+        holder.versions = hold(login).versions
+        done = offboard(node, person.email, "--rotate", place=place)
+    assert done.returncode == 0 and not database.accepts(known) and rotation_count(node, login.name) == 3, done
+
+
+def test_rotation_after_an_access_waits_for_a_holder(node, provider, database):
+    name, team, approvers = new_name("db"), new_name("team"), new_name("approvers")
+    known = store_login(node, database, name, "alternating-users")
+    put_grant(node, Team=team, Pattern=name, Approvers=approvers, RotateAfter=True)
+    person = Person(node, provider, team)
+    request = Person(node, provider, approvers).approve(person.request(name))["RequestId"]
+    read = person.sm.get_secret_value(SecretId=name)
+
+    def result() -> str:
+        return call(node, None, "ListAccessRequests", RequestId=request)["Requests"][0].get("Rotation")
+
+    def waits_for() -> list[str]:
+        return call(node, None, "DescribeRotation", SecretId=name, ListDependants=True).get("WaitsFor", [])
+
+    with Hold(node, (read["ARN"], read["VersionId"])).renewed() as holder:
+        call(node, None, "EndAccessRequest", RequestId=request)
+        wait_for(lambda: "gunicorn" in str(waits_for()), 60, "the wait", every=0.3)
+        assert database.accepts(known) and result() != "done"
+        holder.release()
+    wait_for(lambda: result() == "done", 60, "the rotations", every=0.3)
+    assert not database.accepts(known) and rotation_count(node, name) == 2
