@@ -20,16 +20,13 @@ import { openSetup } from "./setup.js";
 
 /** How long the outcome of an ending stands above the rotation's settings. */
 const NEWS_SECONDS = 86_400;
-const FORCED_ENDING = { Force: true, EndPrevious: true };
 const DEFAULTS = { tone: "", needs: undefined, next: undefined };
 
 /** @param {Ending} [ending] */
 export const isOwed = (ending) => Boolean(ending && !["ended", "givenUp"].includes(ending.OldLogin));
 
-/** @type {(secret: Secret, members: { Force: boolean, OldLogin?: string }) => Promise<void>} */
+/** @type {(secret: Secret, members: { Force?: boolean, OldLogin?: string }) => Promise<void>} */
 async function endLogins(secret, members) {
-  // The plan only records what is locked out. Its failure must not delay the answer to a leak.
-  if (members.Force) await planWith(secret, secret.RotationLambdaARN, FORCED_ENDING).catch(() => {});
   const { EndPreviousDate } = await rotate(secret.ARN, { EndPrevious: true, ...members });
   if (!EndPreviousDate) throw new Error("An older node has rotated only once, so the old login may work. Try again.");
 }
@@ -40,31 +37,33 @@ async function endLogins(secret, members) {
  * @param {Ending} [ending]
  */
 export async function rotateNow(secret, ending) {
-  const plan = await planWith(secret, secret.RotationLambdaARN);
+  let plan = await planWith(secret, secret.RotationLambdaARN);
   if (plan?.Login && plan.Status !== "unchanged") return openSetup(secret.ARN);
   const [lockout, force] = [h(".stack", { role: "status" }), forceChoice()];
-  const leak = /** @type {HTMLInputElement} */ (checkbox({}));
+  const leak = /** @type {HTMLInputElement} */ (checkbox({ onchange: () => show(plan) }));
   /** @param {import("./plan.js").Plan | undefined} latest */
   function show(latest) {
-    fill(lockout, latest && lockoutView(latest));
-    force.showFor(latest);
+    plan = latest;
+    // The answer to a leak waits, and so locks nothing out.
+    fill(lockout, plan && !leak.checked && lockoutView(plan));
+    force.showFor(leak.checked ? undefined : plan);
   }
   const done = h("span");
   async function change() {
     fill(done, leak.checked ? "The cluster is ending the old login." : "The rotation has begun.");
     // Without `OldLogin`, this would join the open request, which may no longer cover the current login.
     const OldLogin = isOwed(ending) ? "current" : undefined;
-    if (leak.checked) return endLogins(secret, { Force: force.isChosen(), OldLogin });
+    if (leak.checked) return endLogins(secret, { OldLogin });
     await rotateAsPlanned(secret, {}, force.isChosen(), show);
   }
   show(plan);
   const unseen = (/** @type {string} */ right) => `To see when the old login has ended, you need the right ${right}.`;
   const content = [
     h("p", "The secret gets a new value. Applications that keep the old one must read it again."),
-    lockout,
     checkField("The value has leaked: end every login that works now", leak),
-    h("small", "The cluster rotates as often as that takes, each time once the applications have moved."),
+    h("small", "The cluster then rotates as often as that takes. It waits for the applications, unless you stop that."),
     noteIfLacking(["conclave:DescribeRotation", secret.ARN], unseen),
+    lockout,
     force.element,
   ];
   ask({ ...DEFAULTS, title: "Rotate now?", content, label: "Rotate", change, done });
@@ -85,9 +84,14 @@ export function waitNotices(secret, { EndPrevious: ending, WaitsFor = [] }, need
         : notice("warn", "The old login may still work, since ending it was given up.", request);
     return [isNews && outcome, waits && notice("warn", "The rotation is due, and waits for:", waits)];
   }
-  function confirm() {
-    const content = [h("p", "The cluster stops waiting, and locks out whatever still uses the old login:"), waits];
+  async function confirm() {
+    // A plan that fails must not delay the answer to a leak.
+    const plan = (/** @type {boolean} */ Force) =>
+      planWith(secret, secret.RotationLambdaARN, { Force, EndPrevious: true }).catch(() => undefined);
+    const shown = await plan(false);
+    const content = [h("p", "The cluster then no longer waits for:"), lineList(WaitsFor), shown && lockoutView(shown)];
     async function change() {
+      await plan(true);
       // Once the login has ended, the same request would end its successors too.
       const latest = await conclave("DescribeRotation", { SecretId: secret.ARN });
       if (isOwed(latest.EndPrevious)) await endLogins(secret, { Force: true });

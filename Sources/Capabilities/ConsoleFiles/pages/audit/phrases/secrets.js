@@ -13,7 +13,7 @@ export const secretsmanager = {
   GetRandomPassword: "generated a password",
   GetResourcePolicy: "viewed the policy of {secret}",
   GetSecretValue: "read {secret}",
-  HoldSecrets: "reported that a program holds {secrets}",
+  HoldSecrets: { held: "reported a program's hold on {item}", otherwise: "released a program's hold on {item}" },
   ListResourcePolicies: "listed resource policies",
   ListSecretVersionIds: "listed the versions of {secret}",
   ListSecrets: "listed the secrets",

@@ -70,6 +70,7 @@ export const INFINITIVES = {
   refreshed: "refresh",
   registered: "register",
   rejoined: "rejoin",
+  released: "release",
   removed: "remove",
   renewed: "renew",
   repaired: "repair",
