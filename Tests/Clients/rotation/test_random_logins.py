@@ -1,5 +1,5 @@
 """Draws everyday commands around rotating logins, overrides no refusal, and lets the real client of each stored value
-judge: it must still log in to its database, as its user.
+judge: it must still log in to its database, as its user. So must each program that runs under `conclave run`.
 
 `CONCLAVE_SEEDS=100..140` runs other seeds. A failure prints the commands of its seed.
 """
@@ -11,7 +11,7 @@ import os
 import random
 import subprocess
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -22,6 +22,7 @@ from botocore.exceptions import ClientError
 from support.findings import warnings
 from support.functions import raw_call, rotation
 from support.grants import GrantedUser, Person, put_grant
+from support.held_logins import MODES, Program
 from support.login_site import Site, running_site
 from support.marks import long_cases
 from support.node import Node, executable, new_name, new_value
@@ -55,6 +56,9 @@ WEIGHTS = {
     "offboard": 2,
     "turn_off": 1,
     "turn_on": 2,
+    "end_previous": 2,
+    "start_program": 5,
+    "stop_program": 3,
     "kill_leader": 0.7,
     "kill_runner": 0.3,
 }
@@ -102,6 +106,7 @@ class Walk:
         # What each place logged in to: for good in an application's own secrets, and since it was written in a copy.
         self.reached: dict[str, tuple[str, str] | None] = {}
         self.urls: dict[str, str] = {}
+        self.programs: list[Program] = []
 
     # ------------------------------------------------------------ commands
 
@@ -125,6 +130,17 @@ class Walk:
         """Like `attempt`, half of the time with only a grant to write the applications' folders."""
         caller = self.writer.variables if self.rng.random() < 0.5 else {}
         return self.attempt(*words, typed=typed, **caller, **variables)
+
+    def attempt_and_restart_holders(self, *words: object) -> bool:
+        """Like `attempt`, and restarts each program that a finding names meanwhile."""
+        with ThreadPoolExecutor(1) as pool:
+            command = pool.submit(self.attempt, *words)
+            while not wait([command], timeout=2).done:
+                findings = json.dumps(warnings(self.node))
+                for program in [each for each in self.programs if each.name in findings]:
+                    program.judge()
+                    program.make_way()
+            return command.result()
 
     def values(self) -> dict[str, str]:
         pages = self.sm.get_paginator("list_secrets").paginate(Filters=[{"Key": "name", "Values": [self.root]}])
@@ -174,6 +190,8 @@ class Walk:
         if self.rng.random() < 0.3:
             self.copy_secret(application)
             self.judge()
+        if self.rng.random() < 0.5:
+            self.start_program(application)
 
         def set_up_rotation() -> bool:
             administrator = ["--admin", application.administrator] if application.administrator else []
@@ -182,7 +200,9 @@ class Walk:
             return is_done
 
         if not set_up_rotation():
-            assert self.copies() or lacks_database, "an ordinary set-up was refused"
+            is_held = any(each.folder == folder for each in self.programs) and not has_administrator
+            assert self.copies() or lacks_database or is_held, "an ordinary set-up was refused"
+            self.stop_programs(folder)
             self.delete_copies()
             if lacks_database:
                 application.administrator = None
@@ -192,7 +212,38 @@ class Walk:
         for name in self.copies():
             self.sm.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
 
+    def stop_programs(self, prefix: str) -> None:
+        for program in [each for each in self.programs if each.folder.startswith(prefix)]:
+            self.programs.remove(program)
+            program.stop()
+
     # ------------------------------------------------------------ the steps
+
+    def start_program(self, application: Application) -> None:
+        """It reads all of the application's secrets, or all but the one that rotates."""
+        names = list(application.first_values)
+        if "DATABASE_URL" in str(names[1:]) or "DIRECT_URL" in str(names[1:]):
+            names = names[self.rng.randrange(2) :]
+        mode = self.rng.choice(list(MODES))
+        if not set(names) & set(self.deleted):
+            program = Program(self.node, self.site.engines, self.directory, application.folder, names, mode)
+            self.programs.append(program)
+            print(f"    {program.name}: {mode}, with {', '.join(names)}")
+            program.start()
+
+    def stop_program(self, application: Application) -> None:
+        self.stop_programs(application.folder)
+
+    def own_logins(self, application: Application) -> list[tuple[Engine, str]]:
+        values = {name: value for name, value in self.values().items() if name in application.first_values}
+        return list(logins_in(values, self.site.engines).values())
+
+    def end_previous(self, application: Application) -> None:
+        if application.owner in self.deleted or not self.is_rotating(application) or self.copies():
+            return
+        leaked = self.own_logins(application)
+        if self.attempt_and_restart_holders("secret", "rotate", application.owner, "--end-previous"):
+            assert not any(engine.reach(url) for engine, url in leaked), "the leaked login still works"
 
     def new_setting(self) -> str:
         return f"setting{self.rng.randrange(1, 10**6)}"
@@ -328,7 +379,7 @@ class Walk:
             {name: person.sm.get_secret_value(SecretId=name)["SecretString"]} if name else {}, self.site.engines
         )
         could_rotate = application.owner not in self.deleted and self.is_rotating(application)
-        self.attempt("access", "offboard", person.email, "--rotate")
+        self.attempt_and_restart_holders("access", "offboard", person.email, "--rotate")
         if could_rotate:
             assert not any(engine.reach(url) for engine, url in known.values()), "the leaver's login still works"
 
@@ -415,6 +466,8 @@ class Walk:
                 faults.append(f"{place} reached {self.reached[place]}, and now {reached}")
         if faults:
             pytest.fail("\n".join(faults))
+        for program in self.programs:
+            program.judge()
         self.urls = {place: url for place, (_, url) in logins.items()}
 
         pages = self.sm.get_paginator("list_secrets").paginate(
@@ -431,12 +484,13 @@ class Walk:
         application = self.rng.choice(self.applications)
         print(f"{name} in {application.folder}")
         getattr(self, name)(application)
-        rotates = name.startswith(("rotate", "kill", "offboard", "turn_on"))
+        rotates = name.startswith(("rotate", "kill", "offboard", "turn_on", "end_previous"))
         self.judge(after_rotation=rotates, may_end_copies=name == "offboard")
 
     def finish(self) -> None:
         """No walk may end in a state from which a rotation cannot go on, or in which a finding stays."""
         print("the end")
+        self.stop_programs(self.root)
         for name in self.deleted:
             assert self.attempt("secret", "restore", name)
         self.delete_copies()
@@ -448,6 +502,7 @@ class Walk:
 
     def close(self) -> None:
         print(*(finding for finding in warnings(self.node) if self.root in json.dumps(finding)), sep="\n")
+        self.stop_programs(self.root)
         for name in self.values():
             self.sm.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
 
