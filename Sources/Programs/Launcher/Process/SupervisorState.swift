@@ -14,6 +14,8 @@ struct SupervisorState {
         /// False for a server, whose clients would wait for as long as it hangs.
         let mayFinishJobs: Bool
         let start = ContinuousClock.now
+        /// The grace period counts from the last time that the program was seen to wait for a job.
+        var graceStart = ContinuousClock.now
         var isExtended = false
         /// Whether `signal` has been sent for a restart, and stands in for the next such signal from outside.
         var isSignalAhead = false
@@ -118,7 +120,7 @@ struct SupervisorState {
                     return exitAfterOutput(as: termination)
                 }
                 isTerminating = true
-                shutdown = Shutdown(signal: SIGTERM, mayFinishJobs: true)
+                shutdown = Shutdown(signal: SIGTERM, mayFinishJobs: !processes.isServer)
             }
             shutdown?.termination = termination
         }
@@ -177,15 +179,16 @@ struct SupervisorState {
     ///
     /// - Returns: How the main process exited, once all have exited.
     private mutating func continueShutdown() -> ProcessExit? {
-        guard let shutdown else { return nil }
-        var deadline = shutdown.start + settings.gracePeriod
-        if deadline <= .now, shutdown.mayFinishJobs, processes.isWaitingForChildren {
-            deadline = min(.now + .seconds(1), shutdown.start + settings.workerGracePeriod)
-            if deadline > .now, !shutdown.isExtended { logger.notice("waiting for the program to finish its jobs") }
-            self.shutdown?.isExtended = true
-        }
+        guard var shutdown else { return nil }
+        if shutdown.mayFinishJobs, processes.isWaitingForChildren { shutdown.graceStart = .now }
+        let deadline = min(shutdown.graceStart + settings.gracePeriod, shutdown.start + settings.workerGracePeriod)
         guard deadline > .now else { return processes.killAll() ? shutdown.termination : nil }
-        nextDeadline = deadline
+        if !shutdown.isExtended, shutdown.start + settings.gracePeriod + .seconds(1) < .now {
+            shutdown.isExtended = true
+            logger.notice("waiting for the program to finish its jobs")
+        }
+        self.shutdown = shutdown
+        nextDeadline = min(deadline, .now + .seconds(1))
         return processes.mainPID == nil && processes.stopOrphans(with: shutdown.signal) ? shutdown.termination : nil
     }
 
