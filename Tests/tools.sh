@@ -31,6 +31,7 @@ missing_tools() {
     fi
     ! is_chosen console || has_program chromium-headless-shell || echo chromium-headless-shell fonts-dejavu-core
     ! is_chosen console || [[ -z "${CONCLAVE_LONG:-}$slice" ]] || has_program node || echo nodejs
+    ! is_chosen clients || [[ -z "${CONCLAVE_LONG:-}$slice" ]] || has_program systemd-socket-activate || echo systemd
     # Firefox's driver comes from conda-forge.
     ! is_chosen real || ! is_about console || ! has_program micromamba || has_program firefox-esr || echo firefox-esr
     ! is_chosen real || ! is_about agent || has_program javac || echo default-jdk-headless

@@ -192,14 +192,17 @@ def test_vanished_variable_restarts_the_program_only_if_it_was_deleted(
         assert app.lines == ["AB", "ABC", "AC"]
 
 
-def test_sigterm_during_a_restart_cancels_the_restart(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
+def test_sigterm_during_a_restart_cancels_it_without_a_second_signal(
+    node: Node, sm: Any, name: str, tmp_path: Path
+) -> None:
     sm.create_secret(Name=name, SecretString="1")
-    script = f"""trap 'trap "exit 9" TERM; echo draining' TERM; echo "start $A"; {IDLE}"""
+    script = f"""trap 'echo draining' TERM; trap 'kill $!; exit 9' VTALRM; echo "start $A"; {IDLE}"""
     with run_script(node, tmp_path, "--env", f"A={name}", *PUSH_ONLY, script=script) as app:
         app.wait_for("start 1")
         sm.put_secret_value(SecretId=name, SecretString="2")
         app.wait_for("draining")
         app.process.send_signal(signal.SIGTERM)
+        app.process.send_signal(signal.SIGVTALRM)
         assert (app.status(), app.lines) == (9, ["start 1", "draining"])
 
 
