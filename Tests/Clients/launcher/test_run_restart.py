@@ -143,7 +143,7 @@ def test_continuous_writes_do_not_prevent_the_restart(node: Node, tmp_path: Path
             return len(app.lines) > 1
 
         wait_for(write_and_check, START_SECONDS, "a restart")
-        assert "keep changing" in app.log
+        assert "restarting the program" in app.log
 
 
 @pytest.mark.parametrize("kind", ["secret", "parameter"])
