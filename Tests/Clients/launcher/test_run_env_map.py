@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import json
-import shlex
 import string
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote, unquote, urlsplit
 
 import pytest
 
-from support.functions import command
 from support.launched import IDLE, program_variables, run, run_script, startup_error, store
 from support.marks import LONG, long_cases
 from support.node import executable
@@ -53,18 +51,24 @@ def test_login_in_the_folder_replaces_the_imported_url(node, sm, name, write):
     parts = urlsplit(got["DATABASE_URL"])
     assert (unquote(parts.username), unquote(parts.password), parts.hostname) == ("app@shop", PASSWORD, "db")
     assert not {"DB", "PORT", "HOST"} & set(got)
-    assert "DATABASE_URL is set twice: line 1" in log
-    assert command(node, *shlex.split(log.partition("run: conclave ")[2])).returncode == 0
-    assert program_variables(node, "--quiet") == (got, "")
+    assert log == "" and "several sources set DATABASE_URL" in program_variables(node)[1]
 
 
 @LONG
-def test_shared_line_from_another_folder_does_not_advise_a_deletion(node, sm, name, write):
-    store(sm, "right", f"{name}/prod/DATABASE_URL")
-    shared = {"DATABASE_URL": url(store(sm, LOGIN, f"{name}/dev/db")), "DATA": "${HOME}/data"}
-    write({"folders": f"{name}/prod/"}, {"env": shared})
-    log = program_variables(node)[1]
-    assert "another environment" in log and "delete" not in log and "DATA keeps ${...} as text" in log
+def test_text_that_resembles_a_variable_stays(node, write):
+    write({"env": {"DATA": "${HOME}/data"}})
+    got, log = program_variables(node)
+    assert got["DATA"] == "${HOME}/data" and "DATA keeps ${...} as text" in log
+
+
+@LONG
+def test_null_is_left_out_and_refused_inside_a_text(node, sm, write):
+    null = secret(store(sm, {"host": None}) + "#host")
+    write({"env": {"HOST": null}})
+    assert "HOST" not in program_variables(node)[0]
+    write({"env": {"PEER": f"{null}:1"}})
+    assert "is null; store a value" in startup_error(node, "--quiet")
+    assert program_variables(node, "--nulls=text")[0]["PEER"] == "null:1"
 
 
 def test_literals_parameters_and_their_precedence(node, sm, write):
@@ -74,7 +78,7 @@ def test_literals_parameters_and_their_precedence(node, sm, write):
     write({"env": {"LEVEL": "dev", "PEER": "{{ssm:" + parameter + "}}:1"}}, {"env": shared})
     got, log = program_variables(node, "--environment=dev", f"--env=FLAG={store(sm, 'flag')}", OWN="mine")
     assert [got[variable] for variable in (*shared, "PEER")] == ["", "dev", "mine", "flag", "1", "db:1"]
-    assert f"yaml: ssm:{parameter}\n" in log and "OWN is already set" in log and log.count("warning") == 1
+    assert f"yaml: ssm:{parameter}\n" in log and "warning" not in log
 
 
 def test_map_sets_no_protected_variable(node, write):
@@ -132,23 +136,22 @@ def test_colliding_sources_are_named(node, sm, name, write):
         store(sm, "3000", f"{name}/{folder}/PORT")
     write({"folders": f"{name}/dev/", "secrets": login})
     got, log = program_variables(node, "--quiet")
-    assert got["PORT"] == "5432" and all(text in log for text in ("as PORT", "as HOST", "PORT is set twice"))
+    assert got["PORT"] == "5432" and all(text in log for text in ("as PORT", "as HOST"))
     assert "--env DB_PORT" in program_variables(node, "--secret", login)[1]
     write({"folders": f"{name}/dev/", "secrets": store(sm, {"PORT": 1, "USERNAME": "a", "PASSWORD": "b"})})
-    log = program_variables(node, "--quiet")[1]
-    assert "PORT is set twice" in log and "login" not in log.replace(name, "")
+    assert program_variables(node, "--quiet")[1] == ""
     write({"folders": f"{name}/dev/", "env": {"PORT": "80"}})
-    assert "remove that line" in program_variables(node, "--quiet")[1]
+    assert "several sources set PORT" in program_variables(node)[1]
     write({"folders": [f"{name}/common/", f"{name}/dev/"]})
     log = program_variables(node)[1]
     assert "several sources set PORT" in log and "warning" not in log
 
 
-def test_override_in_the_file_names_what_it_replaces(node, sm, write):
+def test_override_in_the_file_replaces_own_variables(node, sm, write):
     write({"secrets": store(sm, {"A": "file", "SAME": "1"}), "env": {"B": "file"}}, {"override": True})
     own = {"A": "mine", "B": "mine", "SAME": "1"}
     got, log = program_variables(node, "--quiet", **own)
-    assert got["A"] == got["B"] == "file" and "your own A" in log and "your own B" in log and "SAME" not in log
+    assert got["A"] == got["B"] == "file" and log == ""
     assert program_variables(node, "--quiet", "--override", **own) == (got, "")
 
 
@@ -163,40 +166,19 @@ def test_application_keeps_its_region_and_keys_with_drop(node, sm, write, variab
 
 
 @pytest.mark.parametrize("override", [False, True])
-def test_nested_run_keeps_the_environment_or_warns(node, sm, write, override):
+def test_nested_run_keeps_or_replaces_the_environment(node, sm, write, override):
     dev = store(sm, {"A": "dev", "DEV": "dev"})
-    write({"secrets": dev}, {"override": override}, prod={"secrets": store(sm, {"A": "prod"})})
+    write({"secrets": dev}, {"override": override}, prod={"secrets": store(sm, {"A": "prod", "PROD": "only"})})
 
     def nested(*options):
         outer = ["--quiet", "--keep-credentials", "--project-file=.conclave.yaml", "--environment=prod"]
-        done = run(node, *outer, "--", executable(), "run", "--quiet", *options, "--", "sh", "-c", "echo $A $DEV")
+        done = run(node, *outer, "--", executable(), "run", "--quiet", *options, "--", "sh", "-c", "echo $A $DEV $PROD")
         return done.stdout.decode().strip(), done.stderr.decode()
 
-    assert nested(*["--no-override"] * override) == ("prod", "")
-    assert nested("--mask", "--environment=prod") == ("***", "")
-    for option in ("--environment=dev", f"--secret={dev}"):
-        assert "also inherits the environment prod" in nested(option)[1]
-
-
-@pytest.mark.parametrize("place", ["top", "dev", "prod", "flag"])
-def test_nested_run_with_override_asks_for_the_environment(node, sm, write, place):
-    def options(name):
-        return {"override": True} if place == name else {}
-
-    dev, prod = ({"secrets": store(sm, {"A": name})} | options(name) for name in ("dev", "prod"))
-    write(dev, options("top"), prod=prod)
-
-    def nested(outer, *inner):
-        words = [executable(), "run", "--quiet", *["--override"] * (place == "flag"), *inner]
-        return run(node, "--quiet", "--keep-credentials", "--environment", outer, "--", *words, "--", "printenv", "A")
-
-    done = nested("prod")
-    assert (done.returncode, done.stdout) == (125, b"")
-    assert done.stderr.endswith(b"give --environment prod or --environment dev\n")
-    assert nested("prod", "--environment", "prod").stdout == b"prod\n"
-    if place != "prod":
-        assert nested("prod", "--environment", "dev").stdout == b"dev\n"
-    assert nested("dev").stdout == b"dev\n"
+    assert nested() == ("prod only", "")
+    assert nested("--mask", "--environment=prod") == ("*** ***", "")
+    assert nested("--environment=dev") == ("dev dev", "")
+    assert nested(f"--secret={dev}") == ("dev dev only", "")
 
 
 def test_empty_literal_yields_to_a_stored_value(node, sm, name, write):
@@ -214,7 +196,7 @@ def test_empty_literal_yields_to_a_stored_value(node, sm, name, write):
     got, log = program_variables(node, *nested)
     assert expected.items() <= got.items() and log == ""
     got, log = program_variables(node, "--quiet", SECRET="own", MEMBER="")
-    assert (got["SECRET"], got["MEMBER"]) == ("own", "") and log.count("is already set") == 2
+    assert (got["SECRET"], got["MEMBER"]) == ("own", "") and log == ""
     assert run(node, "--mask", "--", "printenv", "SECRET").stdout == b"***\n"
 
 
@@ -265,20 +247,3 @@ def test_folder_and_map_get_one_version_under_writes(node, sm, name, write):
             sm.put_secret_value(SecretId=arn, SecretString=json.dumps({"a": number}))
     for got, _ in (start.result() for start in starts):
         assert str(json.loads(got["WHOLE"])["a"]) == got["NAME"] == got["ARN"]
-
-
-def test_password_of_alternating_users_without_the_user_warns(node, sm, name, write, tmp_path):
-    def warns(*options):
-        return "each rotation alternates the user" in program_variables(node, "--quiet", *options)[1]
-
-    login = store(sm, LOGIN | {"masterarn": "keeper"}, f"{name}/db")
-    cache = store(sm, LOGIN | {"masterarn": "keeper", "engine": "valkey"}, f"{name}/cache")
-    environment = store(sm, {"DB_USER": "app_clone", "DB_PASSWORD": "a", "SMTP_PASSWORD": "b"}, f"{name}/env")
-    (tmp_path / "app.env").write_text(f"P={environment}#DB_PASSWORD\n")
-    assert warns("--env", f"P={login}#password") and warns("--env-file", "app.env")
-    assert not warns("--env-file", "app.env", "--env", f"U={environment}#DB_USER")
-    assert not warns("--env", f"P={cache}#password", "--env", f"Q={environment}#SMTP_PASSWORD")
-    write({"env": {"P": secret(f"{login}#password")}})
-    assert warns()
-    write({"env": {"DATABASE_URL": url(login)}})
-    assert not warns()

@@ -33,12 +33,12 @@ def run(node: Node, *words: Any, how: dict | None = None, **environment: str) ->
 
 
 def program_variables(node: Node, *options: Any, **environment: str) -> tuple[dict, str]:
-    """Returns the environment variables that the program gets, and Conclave's warnings."""
+    """Returns the environment variables that the program gets, except the digests for nested runs, and Conclave's warnings."""
     done = run(node, *options, "--", "env", "-0", **environment)
     assert done.returncode == 0 and MARKER.encode() not in done.stderr, done.stderr
     entries = [entry.split("=", 1) for entry in done.stdout.decode().split("\0")[:-1]]
     assert len(dict(entries)) == len(entries), "a variable is there twice"
-    return dict(entries), done.stderr.decode()
+    return {name: text for name, text in entries if name != "CONCLAVE_RUN_SECRETS"}, done.stderr.decode()
 
 
 def startup_error(node: Node, *options: Any, how: dict | None = None, **environment: str) -> str:

@@ -40,8 +40,8 @@ class OwnedLogin:
             self.sm.create_secret(Name=self.follower, SecretString=self.text())
         self.first_version = self.sm.create_secret(Name=self.name, SecretString=self.text())["VersionId"]
         plan = call(node, "PlanRotation", SecretId=self.name)
-        variables = plan["Function"].get("Variables")
-        self.function = register(node, "conclave.postgresql-single-user", variables=variables)
+        self.variables = plan["Function"].get("Variables")
+        self.function = register(node, "conclave.postgresql-single-user", variables=self.variables)
         self.rotate()
 
     def text(self, **changes: str) -> str:
