@@ -292,8 +292,10 @@ def test_rotate_now_asks_about_another_login_and_about_copies(window, node, sm, 
 
     sm.create_secret(Name=(copy := f"{new_name()}/URL"), SecretString=leaked)
     console.press("Rotate now")
-    console.assert_text(copy, "only after a leak")
-    console.press("Rotate and end the copies")
+    console.press("Rotate")
+    console.assert_text(copy, "Nothing was rotated")
+    console.tick("Rotate at once, even if that locks applications out")
+    console.press("Rotate")
     assert database.accepts(login_in(wait_for_rotation(console, sm, name, leaked), other))
     assert not database.accepts(login_in(leaked, other))
 
