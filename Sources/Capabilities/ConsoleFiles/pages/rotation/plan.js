@@ -156,7 +156,7 @@ function holdersNotice(plan) {
   if (BlockingHolderCount) {
     const remedy =
       Ends === "current"
-        ? "Stop them, or name an administrator in the set-up, so that two users take turns."
+        ? "Start them with conclave run --restart, or name an administrator in the set-up, so that two users take turns."
         : "Restart them, so that they get the current login.";
     const advice = h("p", HoldersMoving ? "They are restarting. Try again in a moment." : remedy);
     return notice("warn", "A rotation now would lock out these programs.", lineList(blockers(plan)), advice);

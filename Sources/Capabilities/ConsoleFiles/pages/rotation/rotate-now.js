@@ -71,9 +71,9 @@ export async function rotateNow(secret, ending) {
 
 /**
  * Renders the progress of an answer to a leak, or else what a due rotation waits for.
- * @type {(secret: Secret & { isEditable?: boolean }, rotation: { EndPrevious?: Ending, WaitsFor?: string[] }, needs: any) => unknown[]}
+ * @type {(secret: Secret & { isEditable?: boolean }, rotation: { EndPrevious?: Ending, WaitsFor?: string[], RotationEnabled?: boolean }, needs: any) => unknown[]}
  */
-export function waitNotices(secret, { EndPrevious: ending, WaitsFor = [] }, needs) {
+export function waitNotices(secret, { EndPrevious: ending, WaitsFor = [], RotationEnabled }, needs) {
   const waits = WaitsFor.length > 0 && lineList(WaitsFor);
   if (!ending || !isOwed(ending)) {
     const isNews = ending && now() / 1000 - ending.RequestDate < NEWS_SECONDS;
@@ -84,6 +84,7 @@ export function waitNotices(secret, { EndPrevious: ending, WaitsFor = [] }, need
         : notice("warn", "The old login may still work, since ending it was given up.", request);
     return [isNews && outcome, waits && notice("warn", "The rotation is due, and waits for:", waits)];
   }
+  if (!RotationEnabled) return [notice("bad", "The old login still works. Turn rotation on again to end it.")];
   async function confirm() {
     // A plan that fails must not delay the answer to a leak.
     const plan = (/** @type {boolean} */ Force) =>

@@ -21,7 +21,8 @@ export const usesFunction = (rotation) => !["off", "replica"].includes(rotation.
 export function stateBadge(rotation) {
   if (rotation.State === "replica") return badge("Replica");
   const asSearched = Object.fromEntries(STATE_MEMBERS.map((member) => [`Rotation${member}`, rotation[member]]));
-  return rotationBadge({ ...rotation, ...asSearched }) ?? badge("Off");
+  const state = rotationBadge({ ...rotation, ...asSearched }) ?? badge("Off");
+  return rotation.WaitsFor && state.matches(".good") ? badge("Rotation waits", "warn") : state;
 }
 
 export function clusterPauseNotice(rotation) {
