@@ -99,9 +99,7 @@ def test_token_reads_a_json_application_and_a_rotating_secret(window, node, sm):
     console.press(f"Create token for prod/{name}/")
     check_accessibility(console, "token-dialog")
     console.press("Create token")
-    console.assert_text(
-        f"conclave run --secret prod/{name} --names keep --connection-variables drop --restart -- ./app"
-    )
+    console.assert_text(f"conclave run --secret prod/{name} --names keep --restart -- ./app")
     check_accessibility(console, "token-result")
     token = take_token(console)
     expect(console.row(f"{name}-prod")).to_contain_text("The only secret")

@@ -131,15 +131,24 @@ def test_surprising_defaults_warn_and_have_options(node: Node, sm: Any) -> None:
     assert outcome("--names=keep", "--nulls=omit", "--override") == (changed, [])
 
 
-def test_program_with_its_own_aws_key_does_not_inherit_the_endpoint_unnoticed(node: Node, sm: Any) -> None:
-    own = ["--secret", store(sm, {"AWS_ACCESS_KEY_ID": "for-s3"})]
-    got, warnings = program_variables(node, *own)
-    assert got["AWS_ENDPOINT_URL"] == node.endpoint and "--connection-variables drop" in warnings
-    assert program_variables(node, *own, "--connection-variables=keep") == (got, "")
-    s3 = "https://127.0.0.1:1"
-    nodes = f"--endpoint-url=https://127.0.0.1:2,{node.endpoint}"
-    got, warnings = program_variables(node, *own, nodes, "--connection-variables=drop", AWS_ENDPOINT_URL_S3=s3)
-    assert not {"AWS_ENDPOINT_URL", "AWS_CA_BUNDLE"} & set(got) and (got["AWS_ENDPOINT_URL_S3"], warnings) == (s3, "")
+def test_the_endpoint_goes_where_the_credentials_go(node: Node, env_option: list) -> None:
+    address = {"AWS_ENDPOINT_URL", "AWS_CA_BUNDLE", "AWS_DEFAULT_REGION", "CONCLAVE_ENDPOINTS"}
+    key = {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"}
+    more = {"CONCLAVE_ENDPOINTS": node.endpoint, "AWS_ENDPOINT_URL_S3": "https://127.0.0.1:1"}
+    for options, expected in (
+        ([], set()),
+        (["--keep-credentials"], address | key),
+        (["--connection-variables=keep"], address),
+        (["--keep-credentials", "--connection-variables=drop"], key),
+    ):
+        got, warnings = program_variables(node, *env_option, *options, **more)
+        assert (got.keys() & (address | key), warnings) == (expected, "") and "AWS_ENDPOINT_URL_S3" in got
+
+
+def test_own_aws_settings_stay_beside_the_clusters_key(node: Node, env_option: list) -> None:
+    own = {"AWS_CONTAINER_CREDENTIALS_FULL_URI": "http://127.0.0.1:1/", "AWS_DEFAULT_REGION": node.region}
+    got, _ = program_variables(node, *env_option, **own)
+    assert own.items() <= got.items() and not {"AWS_ACCESS_KEY_ID", "AWS_ENDPOINT_URL", "AWS_CA_BUNDLE"} & got.keys()
 
 
 def test_bulk_options_skip_existing_and_protected_variables(node: Node, sm: Any, value: str) -> None:
@@ -164,7 +173,8 @@ def test_program_inherits_credentials_only_with_keep_credentials(
     node: Node, sm: Any, env_option: list, mode: list
 ) -> None:
     got, _ = program_variables(node, *env_option, *mode, AWS_PROFILE="other")
-    assert not {"AWS_ACCESS_KEY_ID", "AWS_PROFILE"} & set(got) and node.secret_access_key not in got.values()
+    assert "AWS_ACCESS_KEY_ID" not in got and got["AWS_PROFILE"] == "other"
+    assert node.secret_access_key not in got.values()
     own = ["--secret", store(sm, {"aws_secret_access_key": "for-s3"})]
     assert program_variables(node, *own, *mode)[0]["AWS_SECRET_ACCESS_KEY"] == "for-s3"
     assert (

@@ -31,16 +31,14 @@ def folder(node):
 
 @pytest.fixture
 def shell(node, folder, tmp_path):
-    """A shell with CONCLAVE_PROFILE, in a project with `drop`. Its region and CA for AWS equal the cluster's."""
+    """A shell with CONCLAVE_PROFILE. Its region and CA for AWS equal the cluster's."""
     (tmp_path / "config").touch(0o600)
     (tmp_path / "config").write_text(
         f"[profile work]\n[profile staging]\nendpoint_url = {node.endpoint}\nregion = {node.region}\n"
         f"ca_bundle = {node.ca_file}\n"
         f"aws_access_key_id = {node.access_key_id}\naws_secret_access_key = {node.secret_access_key}\n"
     )
-    (tmp_path / ".conclave.yaml").write_text(
-        f"default: dev\nconnection-variables: drop\nenvironments:\n  dev:\n    folders: [{folder}]\n"
-    )
+    (tmp_path / ".conclave.yaml").write_text(f"default: dev\nenvironments:\n  dev:\n    folders: [{folder}]\n")
     return Terminal(
         tmp_path,
         **PROGRAM_SETTINGS,
@@ -54,17 +52,22 @@ def inherited(shell, command):
     return dict(entry.split("=", 1) for entry in shell.run(f"{command} -- env -0").split("\0") if entry)
 
 
-@pytest.mark.parametrize("command", ["conclave run", "conclave run --mask", "conclave run -- conclave run"])
+@pytest.mark.parametrize("command", ["conclave run", "conclave run --mask"])
 def test_aws_variables_pass_and_conclaves_credentials_do_not(shell, command):
     variables = inherited(shell, f"CONCLAVE_ID_TOKEN=a CONCLAVE_SECRET_ACCESS_KEY=b {command}")
     assert all(variables[name] == value for name, value in shell.environment.items() if name.startswith("AWS_"))
-    assert "COLOR" in variables and not {"CONCLAVE_ID_TOKEN", "CONCLAVE_SECRET_ACCESS_KEY"} & set(variables)
+    assert "COLOR" in variables and not {"CONCLAVE_ID_TOKEN", "CONCLAVE_SECRET_ACCESS_KEY", "CONCLAVE_PROFILE"} & set(
+        variables
+    )
 
 
 def test_aws_variables_that_name_the_cluster_are_hidden(node, shell):
     assert "AWS_PROFILE" not in inherited(shell, "AWS_PROFILE=staging conclave run")
     variables = inherited(shell, f"AWS_ENDPOINT_URL={node.endpoint} conclave run")
-    assert set(PROGRAM_SETTINGS) & set(variables) == {"AWS_ACCESS_KEY_ID"}
+    assert PROGRAM_SETTINGS.keys() - variables.keys() == {"AWS_ENDPOINT_URL"}
+    # Without an exported key, the other credentials are those for that endpoint.
+    variables = inherited(shell, f"env -u AWS_ACCESS_KEY_ID AWS_ENDPOINT_URL={node.endpoint} conclave run")
+    assert set(PROGRAM_SETTINGS) & set(variables) == {"AWS_ACCESS_KEY_ID", "AWS_CONFIG_FILE"}
     assert (variables["AWS_ACCESS_KEY_ID"], variables["AWS_REGION"]) == ("AKIASTORED", "eu-west-1")
 
 
@@ -91,6 +94,9 @@ def test_a_nested_command_does_not_fall_back_to_another_profile(shell, tmp_path)
     shell.run(f"{run} -- conclave whoami")
     shell.run(f"{run} --profile staging -- conclave whoami --profile staging")
     assert shell.attempt(f"{run} --profile staging -- conclave whoami").returncode != 0
+    run = run.replace("conclave run", "CONCLAVE_PROFILE=staging conclave run")
+    assert shell.attempt(f"{run} -- conclave whoami").returncode != 0
+    assert "staging" in shell.run(f"{run} --keep-credentials -- conclave whoami")
 
 
 def test_mask_hides_inherited_copies_and_passwords_that_look_like_settings(node, shell, folder):

@@ -154,7 +154,7 @@ class Deployment:
         assert "warning" not in self.shop.output.lower()
         assert refused_requests(self.shop.node) == refused
 
-        # `run` may ask the store whether it is the cluster, without credentials.
+        # With AWS_ENDPOINT_URL or that of STS, `run` asks the store whether it is the cluster, without credentials.
         exchanges = [
             (request, reply)
             for request, reply in exchanges

@@ -1,4 +1,4 @@
-"""No key of the cluster reaches a program, however AWS's settings spell its address. Another server's key does."""
+"""No key or address of the cluster reaches a program, however AWS's settings spell it. Another server's do."""
 
 from __future__ import annotations
 
@@ -13,8 +13,10 @@ from pathlib import Path
 
 import pytest
 
+from support.app_tokens import Token, create_token
 from support.certificates import Authority
 from support.cluster import Cluster
+from support.keys import new_account_root
 from support.marks import LONG
 from support.node import Node, free_ports, new_name
 from support.operator import conclave
@@ -23,9 +25,8 @@ from support.sign_in import ScriptedProvider
 
 pytestmark = pytest.mark.about("launcher")
 
-# Not the key of Conclave's profile, so only the address can show whose it is.
+# The program's own.
 KEY = {"AWS_ACCESS_KEY_ID": "AKIAEXPORTEDKEY23456", "AWS_SECRET_ACCESS_KEY": "exported-secret"}
-WARNING = "does not answer, so the program inherits your AWS credentials"
 
 
 class Shell:
@@ -53,6 +54,12 @@ class Shell:
     def passes_key(self, profiles="", **variables):
         return KEY["AWS_SECRET_ACCESS_KEY"] in self.inherited(profiles, **variables).values()
 
+    def passes(self, url, variable="AWS_ENDPOINT_URL"):
+        """Whether the program gets the endpoint. It always gets its own key."""
+        variables = self.inherited(**{variable: url})
+        assert KEY.items() <= variables.items() and not self.stderr
+        return variable in variables
+
 
 @pytest.fixture
 def shell(node, tmp_path):
@@ -66,7 +73,7 @@ def other_server(tmp_path_factory):
         yield server
 
 
-def test_every_spelling_of_the_cluster_hides_the_key(node, shell):
+def test_every_spelling_of_the_cluster_is_hidden(node, shell):
     port = node.port
     with relay(port) as proxy_port, relay(port, host="127.0.0.7") as unnamed_port:
         spellings = [
@@ -82,20 +89,18 @@ def test_every_spelling_of_the_cluster_hides_the_key(node, shell):
             f"https://LocalHost.:{port}",
             f"http://localhost:{port}",
             f"https://127.1:{port}",
-            f"https://127.0.0.2:{port}",
-            f"https://[::1]:{port}",
             f"https://[::ffff:127.0.0.1]:{port}",
             f"https://127.0.0.1:{proxy_port}",
             # An address that the node's certificate lacks.
             f"https://127.0.0.7:{unnamed_port}",
             f"https://127.0.0.1:1,https://localhost:{port}",
         ]
-        assert [url for url in spellings if shell.passes_key(AWS_ENDPOINT_URL=url)] == []
-    for service in ("SECRETS_MANAGER", "SSM", "STS", "KMS", "IAM", "S3"):
-        assert not shell.passes_key(**{f"AWS_ENDPOINT_URL_{service}": f"https://localhost:{port}"}), service
+        assert [url for url in spellings if shell.passes(url)] == []
+    for service in ("SECRETS_MANAGER", "SSM", "STS", "KMS", "IAM"):
+        assert not shell.passes(f"https://localhost:{port}", f"AWS_ENDPOINT_URL_{service}"), service
 
 
-def test_a_proxy_with_the_certificate_of_another_ca_hides_the_key(node, shell, tmp_path):
+def test_a_proxy_with_the_certificate_of_another_ca_is_hidden(node, shell, tmp_path):
     requests = []
 
     class Proxy(BaseHTTPRequestHandler):
@@ -116,7 +121,7 @@ def test_a_proxy_with_the_certificate_of_another_ca_hides_the_key(node, shell, t
         proxy.socket = context.wrap_socket(proxy.socket, server_side=True)
         threading.Thread(target=proxy.serve_forever, args=(0.02,), daemon=True).start()
         try:
-            assert not shell.passes_key(AWS_ENDPOINT_URL=f"https://127.0.0.1:{proxy.server_port}")
+            assert not shell.passes(f"https://127.0.0.1:{proxy.server_port}")
         finally:
             proxy.shutdown()
     assert requests == [("/v1/sign-in/ca", False)]
@@ -150,7 +155,6 @@ def test_the_key_that_run_uses_is_hidden_whatever_the_endpoint(node, tmp_path, o
 
     for endpoint in ({}, {"AWS_ENDPOINT_URL": f"https://127.0.0.1:{free_ports(1)[0]}"}):
         assert not exported.keys() & shell.inherited(**exported, **endpoint).keys()
-        assert WARNING not in shell.stderr
     assert shell.passes_key()
     # A credential process may prompt, so each of the three runs starts it once.
     assert origin == "profile" or runs.read_text() == "\n" * 3
@@ -159,7 +163,7 @@ def test_the_key_that_run_uses_is_hidden_whatever_the_endpoint(node, tmp_path, o
 def test_a_listed_node_is_recognized_without_a_connection(node, tmp_path):
     shell = Shell(node, tmp_path, f"conclave_endpoints = {node.endpoint},https://localhost\n")
     for url in ("https://localhost:443", "https://LOCALHOST./"):
-        assert not shell.passes_key(AWS_ENDPOINT_URL=url), url
+        assert not shell.passes(url), url
 
 
 @LONG
@@ -169,14 +173,27 @@ def test_profiles_that_spell_the_cluster_differently(node, shell):
         f"endpoint_url = {url}\n",
         f"services = s\n[services s]\nsecrets_manager =\n  endpoint_url = {url}\n",
     ):
-        assert not shell.passes_key(f"[default]\n{settings}")
         for variable in ("AWS_PROFILE", "AWS_DEFAULT_PROFILE"):
-            assert not {variable, *KEY} & set(shell.inherited(f"[profile admin]\n{settings}", **{variable: "admin"}))
-    with_key = f"[profile admin]\nendpoint_url = {url}\naws_secret_access_key = x\naws_access_key_id = "
-    assert not shell.passes_key(with_key + KEY["AWS_ACCESS_KEY_ID"], AWS_PROFILE="admin")
-    # The profile has a key of its own, so the exported one is for something else.
-    variables = shell.inherited(with_key + "AKIAANOTHERKEY234567", AWS_PROFILE="admin")
-    assert "AWS_PROFILE" not in variables and KEY.items() <= variables.items()
+            variables = shell.inherited(f"[profile admin]\n{settings}", **{variable: "admin"})
+            assert variable not in variables and KEY.items() <= variables.items()
+
+
+def test_every_kind_of_the_clusters_keys_is_hidden_beside_a_token(node, secret):
+    token = create_token(node, "--read", secret["Name"])
+    keys = [
+        {"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key},
+        new_account_root(node).credentials,
+        Token.parse(create_token(node)).credentials,
+        node.client(service="sts").get_session_token()["Credentials"],
+    ]
+    names = {"AccessKeyId": "ACCESS_KEY_ID", "SecretAccessKey": "SECRET_ACCESS_KEY", "SessionToken": "SESSION_TOKEN"}
+    address = {"AWS_ENDPOINT_URL": "https://127.0.0.1:1", "AWS_REGION": node.region, "AWS_CA_BUNDLE": str(node.ca_file)}
+    for key in keys:
+        exported = {f"AWS_{name}": key[field] for field, name in names.items() if field in key}
+        for variables in exported, exported | address:
+            done = conclave("run", "--env", f"X={secret['Name']}", "--", "env", CONCLAVE_APP_TOKEN=token, **variables)
+            assert (done.returncode, done.stderr) == (0, "")
+            assert [name for name in variables if f"{name}=" in done.stdout] == []
 
 
 def test_the_key_of_another_server_is_passed_on_and_sent_nowhere(node, shell, other_server, tmp_path):
@@ -189,16 +206,15 @@ def test_the_key_of_another_server_is_passed_on_and_sent_nowhere(node, shell, ot
     bundle = tmp_path / "both.pem"
     bundle.write_text(Path(node.ca_file).read_text() + other_server.ca_file.read_text())
     shell.own_profile = shell.own_profile.replace(str(node.ca_file), str(bundle))
-    assert shell.passes_key(AWS_ENDPOINT_URL=other_server.url) and not shell.stderr
+    assert shell.passes(other_server.url)
     assert set(other_server.calls) == {"/v1/sign-in/ca"}
 
 
 @LONG
-def test_a_server_that_does_not_answer_keeps_its_key_with_a_warning(shell):
+def test_a_server_that_does_not_answer_keeps_its_key_and_address(shell):
     with socket.create_server(("127.0.0.1", 0)) as silent:
         for port in (free_ports(1)[0], silent.getsockname()[1]):
-            assert shell.passes_key(AWS_ENDPOINT_URL_S3=f"https://127.0.0.1:{port}")
-            assert f"AWS_ENDPOINT_URL_S3 {WARNING}" in shell.stderr
+            assert shell.passes(f"https://127.0.0.1:{port}")
 
 
 @LONG
@@ -211,9 +227,9 @@ def test_an_unlisted_node_is_the_cluster_and_another_cluster_is_not(tmp_path):
         foreign.init()
         foreign.start()
         shell = Shell(first, tmp_path)
-        assert not shell.passes_key(AWS_ENDPOINT_URL=second.endpoint)
+        assert not shell.passes(second.endpoint)
 
         bundle = tmp_path / "both.pem"
         bundle.write_text(Path(first.ca_file).read_text() + Path(foreign.ca_file).read_text())
         shell.own_profile = shell.own_profile.replace(str(first.ca_file), str(bundle))
-        assert shell.passes_key(AWS_ENDPOINT_URL=foreign.endpoint) and not shell.stderr
+        assert shell.passes(foreign.endpoint)

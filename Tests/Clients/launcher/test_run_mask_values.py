@@ -101,7 +101,7 @@ def test_output_without_secrets_is_unchanged_under_a_typical_env_file(node, sm, 
     report = {"next": None, "ok": True, "ms": 130004, "port": 3000, "settings": SETTINGS, "log": BUILD_LOG}
     harmless = BUILD_LOG + json.dumps(report, indent=2)
     text = harmless + "\nZx81kfQ0pw postgresql://shop:Hq72%2FmmTe@db Hq72/mmTe id4711 dark"
-    options = ["--mask", "--connection-variables=drop", f"--prefix={name}/"]
+    options = ["--mask", f"--prefix={name}/"]
     done = run(node, *options, "--", "cat", how={"input": text.encode()})
     assert (done.stdout.decode(), done.stderr) == (harmless + "\n*** postgresql://shop:***@db *** id*** ***", b"")
 

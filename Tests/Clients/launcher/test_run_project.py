@@ -150,7 +150,7 @@ def test_flags_replace_or_extend_the_file(node, sm, project):
     assert program_variables(node, "--environment", "dev", "--secret", other)[0]["stage"] == "flag"
     assert program_variables(node, "--names", "upper", STAGE="own")[0]["STAGE"] == "dev"
     assert program_variables(node, "--no-override", stage="own")[0]["stage"] == "own"
-    assert "would call AWS" in program_variables(node, "--keep-credentials")[1]
+    assert program_variables(node, "--keep-credentials")[0]["AWS_ENDPOINT_URL"] == node.endpoint
 
 
 def test_habits_from_other_tools_get_a_remedy(node, project, monkeypatch):
