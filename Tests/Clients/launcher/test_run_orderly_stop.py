@@ -95,7 +95,6 @@ def test_sigterm_reaches_the_server_once_and_not_its_children(
         app.wait_for("started")
         app.process.terminate()
         assert finish(app) == ["started", "SIGTERM", "job running"]
-        app.status()
 
 
 @pytest.mark.parametrize("mode", ["--restart", pytest.param("--mask", marks=LONG)])

@@ -62,16 +62,18 @@ struct Descendant {
         return command.split(separator: "/").last.map(Self.wrapperNames.contains) ?? false
     }
 
-    var listensOnTCPPort: Bool {
-        let folder = "/proc/\(pid)/fd"
-        let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-        let files = Set(
-            names.compactMap { try? FileManager.default.destinationOfSymbolicLink(atPath: "\(folder)/\($0)") })
+    /// The targets of its descriptors, such as `socket:[4711]`.
+    var openFiles: [String] {
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/\(pid)/fd")) ?? []
+        return names.compactMap { try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/\(pid)/fd/\($0)") }
+    }
+
+    /// The listening TCP sockets, named as in ``openFiles``.
+    static var tcpListeners: Set<String> {
+        let lines = ["net/tcp", "net/tcp6"].flatMap { read($0, of: getpid()).split(separator: "\n") }
         // The fourth column is the state, and the tenth the inode (proc_net(5)).
-        return (Self.read("net/tcp", of: pid) + Self.read("net/tcp6", of: pid)).split(separator: "\n").contains {
-            let columns = $0.split(separator: " ")
-            return columns.count > 9 && columns[3] == "0A" && files.contains("socket:[\(columns[9])]")
-        }
+        let rows = lines.lazy.map { $0.split(separator: " ") }.filter { $0.count > 9 && $0[3] == "0A" }
+        return Set(rows.map { "socket:[\($0[9])]" })
     }
 
     /// Whether the process has a handler for the signal, or blocks it as users of signalfd(2) do.

@@ -46,7 +46,7 @@ struct ProgramProcesses {
     }
 
     /// Whether clients may be waiting for the program.
-    var isServer: Bool { all.contains(where: \.listensOnTCPPort) }
+    var isServer: Bool { !Descendant.tcpListeners.isDisjoint(with: all.flatMap(\.openFiles)) }
 
     /// Whether a process that handles SIGTERM still has children, as a worker with running jobs does.
     var isWaitingForChildren: Bool {

@@ -17,14 +17,15 @@ struct SignalQueue {
 
     init(_ caught: CaughtSignals) { self.caught = caught }
 
-    /// Now, if a signal has already been taken from the pipe.
-    var deadline: ContinuousClock.Instant? { pending.isEmpty ? nil : .now }
+    mutating func hasPending() -> Bool {
+        collect()
+        return !pending.isEmpty
+    }
 
     /// Returns the next signal, and whether it has also reached the rest of this process's group.
     mutating func next() -> (signal: linux_signal, hasReachedGroup: Bool)? {
         witnessed.removeAll { $0.time + .seconds(1) < .now }
-        collect()
-        guard !pending.isEmpty else { return nil }
+        guard hasPending() else { return nil }
         let signal = pending.removeFirst()
         guard signal.number != SIGCHLD, signal.sender != getpid() else { return (signal, false) }
         let isSame = { (other: linux_signal) in other.number == signal.number && other.sender == signal.sender }

@@ -64,7 +64,9 @@ struct SupervisorState {
     /// Waits until something happens, and takes note of it.
     mutating func handleNextEvents() {
         let isRestarting = shutdown != nil && !isTerminating
-        let deadlines = [nextDeadline, notifications?.feedWatchdog(isRestarting: isRestarting), signals.deadline]
+        let deadlines = [
+            nextDeadline, notifications?.feedWatchdog(isRestarting: isRestarting), signals.hasPending() ? .now : nil,
+        ]
         signals.caught.wait(until: deadlines.compactMap(\.self).min(), orInputOn: notifications?.socket)
         // Relay before reaping, while a sender that has exited can still be recognized. A flood must not block signals.
         for _ in 0..<32 {
@@ -133,7 +135,8 @@ struct SupervisorState {
         }
         nextDeadline = isTerminating ? nil : interruptDeadline
         // The shell takes the terminal back when this process stops, so stop only after the program has stopped.
-        if isSuspending, isStopped || processes.mainPID == nil {
+        // A pending signal may be SIGCONT.
+        if isSuspending, isStopped || processes.mainPID == nil, !signals.hasPending() {
             isSuspending = false
             linux_raise_default(SIGTSTP)
         }
