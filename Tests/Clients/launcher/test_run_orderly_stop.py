@@ -96,6 +96,13 @@ def test_sigterm_reaches_the_server_once_and_not_its_children(
         app.process.terminate()
         assert finish(app) == ["started", "SIGTERM", "job running"]
 
+        def has_exited() -> bool:
+            # The first SIGCONT may have come just before `run` suspended itself.
+            app.process.send_signal(signal.SIGCONT)
+            return app.process.poll() is not None
+
+        wait_for(has_exited, STOP_SECONDS, "`run` to exit")
+
 
 @pytest.mark.parametrize("mode", ["--restart", pytest.param("--mask", marks=LONG)])
 def test_signal_to_the_process_group_arrives_once(
