@@ -6,22 +6,22 @@ import json
 import math
 import time
 from collections.abc import Iterator
-from urllib.parse import urlsplit
 
 import pytest
 
 from support.audit import records, wait_for_records
-from support.databases import Database, Login, PostgreSQL, running_database
+from support.databases import Database, PostgreSQL, running_database
 from support.denials import signed_call
 from support.findings import SECONDS, findings_with_code, warnings
 from support.functions import Invocation, call, rotation
 from support.keys import SHORT, user
 from support.marks import LONG
-from support.node import Node, new_name, new_value
+from support.node import Node, new_value
 from support.owned_logins import OwnedLogin
+from support.rotating_url import Application, url_of
 from support.runner import running_runner
 from support.running import running_node
-from support.secret_cli import SecretCLI, current_value, granted_user, make_folder
+from support.secret_cli import current_value, granted_user, make_folder
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("rotation", "exposure", "everyday")
@@ -159,52 +159,6 @@ def site(database: Database, tmp_path_factory: pytest.TempPathFactory) -> Iterat
         running_runner(node, node.directory, "--trust-file", database.authority.file, uses_test_python=False),
     ):
         yield node
-
-
-def url_of(login: Login) -> str:
-    return "{engine}://{username}:{password}@{host}:{port}/shop".format(**login)
-
-
-class Application:
-    """A URL that logs in to a real database."""
-
-    def __init__(self, node: Node, database: Database) -> None:
-        self.node, self.database, self.sm = node, database, node.client()
-        self.cli = SecretCLI(node.client_environment())
-        self.first = database.new_user()
-        self.folder = make_folder(self.sm, {"URL": url_of(self.first)})
-        self.name = self.folder + "URL"
-
-    def set_up(self, *options: str, alternates: bool = False) -> None:
-        if alternates:
-            options += ("--admin", make_folder(self.sm, {"dba": url_of(self.database.administrator)}) + "dba")
-        self.cli("rotate", self.name, "--every", "30d", "--yes", *options)
-
-    def copy(self) -> str:
-        target = new_name() + "/URL"
-        self.cli("copy", self.name, target)
-        return target
-
-    def works(self, name: str) -> bool:
-        parts = urlsplit(current_value(self.sm, name))
-        return self.database.accepts(self.first.with_changes(username=parts.username, password=parts.password))
-
-    def schedule(self, rate: str) -> None:
-        rules = {"ScheduleExpression": f"rate({rate})"}
-        self.sm.rotate_secret(SecretId=self.name, RotationRules=rules, RotateImmediately=False)
-
-    def last_rotation(self) -> object:
-        return self.sm.describe_secret(SecretId=self.name)["LastRotatedDate"]
-
-    def wait_for_finding(self, code: str, *phrases: str) -> dict:
-        def found() -> list[dict]:
-            texts = ((finding, json.dumps(finding)) for finding in findings_with_code(self.node, code))
-            return [finding for finding, text in texts if all(phrase in text for phrase in (self.name, *phrases))]
-
-        return wait_for(found, SECONDS, f"{code} with {phrases}", every=0.3)[0]
-
-    def wait_for_no_finding(self) -> None:
-        wait_for(lambda: self.name not in json.dumps(warnings(self.node)), SECONDS, "the findings to end", every=0.3)
 
 
 @LONG
