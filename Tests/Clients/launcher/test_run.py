@@ -101,7 +101,7 @@ def test_secret_without_a_value_is_left_out_of_its_folder(node: Node, sm: Any, n
     store(sm, "1", f"{name}/OLD")
     sm.create_secret(Name=f"{name}/NEW")
     got, warnings = program_variables(node, "--prefix", f"{name}/")
-    assert got["OLD"] == "1" and "NEW" not in got and f"'{name}/NEW' is left out: it has no value" in warnings
+    assert got["OLD"] == "1" and "NEW" not in got and not warnings
     assert "ResourceNotFoundException" in startup_error(node, "--env", f"NEW={name}/NEW")
 
 
@@ -116,19 +116,22 @@ def test_later_prefix_or_secret_overrides_an_earlier_one(node: Node, sm: Any, na
         assert (got["LOG"], got["ONLY"], warnings) == (log, "base/ONLY", "")
 
 
-def test_surprising_defaults_warn_and_have_options(node: Node, sm: Any) -> None:
+def test_defaults_need_no_warning_and_have_options(node: Node, sm: Any) -> None:
     name = store(sm, {"TF_VAR_db": "pw", "OPT": None, "TEXT": "null", "TAKEN": "secret"})
 
-    def outcome(*options: str) -> tuple[dict, list[str]]:
+    def outcome(*options: str) -> dict:
         got, warnings = program_variables(node, "--secret", name, f"--env=ONE={name}#OPT", *options, TAKEN="mine")
-        added = {variable: got[variable] for variable in got.keys() - node.client_environment().keys()}
-        return added, re.findall(r"give (--\w+)", warnings)
+        assert not warnings
+        return {variable: got[variable] for variable in got.keys() - node.client_environment().keys()}
 
-    default = {"TF_VAR_DB": "pw", "OPT": "null", "ONE": "null", "TEXT": "null", "TAKEN": "mine"}
-    assert outcome() == (default, ["--nulls", "--names", "--nulls", "--override"])
-    assert outcome("--names=upper", "--nulls=text") == (default, ["--override"])
-    changed = {"TF_VAR_db": "pw", "TEXT": "null", "TAKEN": "secret"}
-    assert outcome("--names=keep", "--nulls=omit", "--override") == (changed, [])
+    assert outcome() == {"TF_VAR_DB": "pw", "TF_VAR_db": "pw", "TEXT": "null", "TAKEN": "mine"}
+    texts = {"TF_VAR_DB": "pw", "OPT": "null", "ONE": "null", "TEXT": "null", "TAKEN": "mine"}
+    assert outcome("--names=upper", "--nulls=text") == texts
+    assert outcome("--names=keep", "--nulls=omit", "--override") == {
+        "TF_VAR_db": "pw",
+        "TEXT": "null",
+        "TAKEN": "secret",
+    }
 
 
 def test_the_endpoint_goes_where_the_credentials_go(node: Node, env_option: list) -> None:
@@ -164,7 +167,7 @@ def test_bulk_options_skip_existing_and_protected_variables(node: Node, sm: Any,
         "mine",
         "",
     )
-    assert re.findall(r"is left out: (\w+)", warnings) == [name.upper() for name in names]
+    assert re.findall(r"is left out: (\w+)", warnings) == [name.upper() for name in names[:-2]]
     assert program_variables(node, "--env", f"NODE_OPTIONS={secret}#free")[0]["NODE_OPTIONS"] == value
 
 
