@@ -145,7 +145,7 @@ def test_advised_option_for_a_protected_variable_keeps_the_others(node, file, na
 def test_flags_replace_or_extend_the_file(node, sm, project):
     other = store(sm, {"stage": "flag"})
     variables, log = program_variables(node, "--env", f"A={other}")
-    assert "stage" not in variables and f"{project} is not used" in log
+    assert "stage" not in variables and not log
     assert not program_variables(node, "--secret", other)[1]
     assert program_variables(node, "--environment", "dev", "--secret", other)[0]["stage"] == "flag"
     assert program_variables(node, "--names", "upper", STAGE="own")[0]["STAGE"] == "dev"
