@@ -42,10 +42,10 @@ package struct HoldsCapability: Capability {
     }
 
     package init(on node: NodeContext, early renewSeconds: Int) {
-        // A restored cluster's first node follows the nodes of the original, which may have had holds.
-        let isRestored = (try? node.store.get(RestorePause.key)) != nil
-        registry = HoldRegistry(
-            node.member, renewSeconds: renewSeconds, hasLostHolds: node.member.incarnation.raw > 1 || isRestored)
+        // `operator init` uses up the first incarnation of node 1. A restore does so for a node with a higher ID, which
+        // thus counts as restarted.
+        let isNew = node.member.incarnation.raw == (node.member.node.id.raw == 1 ? 2 : 1)
+        registry = HoldRegistry(node.member, renewSeconds: renewSeconds, hasLostHolds: !isNew)
         node.member.handleWorkerQueries { [weak registry] in await registry?.handlePeerRequest($0) ?? ByteBuffer() }
     }
 

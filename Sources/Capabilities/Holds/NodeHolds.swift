@@ -34,8 +34,8 @@ struct NodeHolds {
     }
 
     private static let namesPerGroupMax = 20
-    /// Beyond this, a group gets only its first name, so that the answer fits in one message between nodes.
-    private static let namesMax = 2_000
+    /// Beyond this, a group gets only two names, which keeps the answer of a large fleet cheap.
+    private static let namesMax = 400
     private static let unnamed = 255
 
     var header: Header
@@ -65,7 +65,7 @@ struct NodeHolds {
         }
         let count = header.groups[position].names.count
         var namePosition = header.groups[position].names.firstIndex(of: name) ?? Self.unnamed
-        if namePosition == Self.unnamed, count < (nameCount < Self.namesMax ? Self.namesPerGroupMax : 1) {
+        if namePosition == Self.unnamed, count < (nameCount < Self.namesMax ? Self.namesPerGroupMax : 2) {
             header.groups[position].names.append(name)
             nameCount += 1
             namePosition = count
