@@ -69,6 +69,8 @@ package enum DetachedHolder {
             parts.count == 2,
             let handover = try? JSONDecoder().decode(Handover.self, from: parts[1].withUnsafeBytes { Data($0) })
         else { return }
+        // They are blocked so far, but Dispatch starts a thread that unblocks them.
+        for number in 1..<NSIG where number != SIGCHLD { signal(number, SIG_IGN) }
         _ = ftruncate(STDIN_FILENO, 0)
         guard !linux_has_ended(handover.process, 0),
             let source = try? RunCommand.parse(handover.options).identity.settingsSource(isQuiet: true),

@@ -34,7 +34,7 @@ extension HeldLogins {
         for variable in selection.projectVariables {
             add(try? variable.template.render(fetched), as: variable.name, from: variable.template.references)
         }
-        for reference in listed { add(try? fetched.value(of: reference), as: "", from: [reference]) }
+        for reference in listed { add(try? fetched.value(of: reference), as: reference.source.id, from: [reference]) }
         for case .members(let secret) in selection.groups {
             guard let version = try? fetched.version(of: secret) else { continue }
             for member in (try? version.members()) ?? [] where version.hasLogin(member.value, in: member.name) {
