@@ -232,6 +232,31 @@ class Fleet(ReplicatedStore):
             replace(signer, service="conclave").sign(None, body, host=self._root.host, signed=headers).render()
         )
 
+    def current_version(self, secret: int) -> dict[str, str]:
+        described = self._secrets.describe_secret(SecretId=path(secret))
+        return {"ARN": described["ARN"], "VersionId": next(iter(described["VersionIdsToStages"]))}
+
+    def hold_request(self, holder: int, version: dict[str, str]) -> bytes:
+        """Builds the hold of a process whose number selects its team, as a secret's does."""
+        signer, session_token = self._sessions[holder % len(self._sessions)]
+        members = {"HoldId": f"{holder:032x}", "Host": f"web-{holder}", "Program": "gunicorn", "Versions": [version]}
+        door = replace(self._root, signer=signer)
+        return bytes(door.sign("HoldSecrets", members, signed=[("X-Amz-Security-Token", session_token)]).render())
+
+    def holder_count(self) -> int:
+        """Counts the holders on the pages of GetSecretUsage that list one secret of each team."""
+        signer = replace(self._root.signer, service="conclave")
+        headers = [("X-Amz-Target", "Conclave.GetSecretUsage")]
+        members = {"secret": "team-*"}
+        secrets: list[Any] = []
+        with self._root.connect() as connection:
+            while len(secrets) < TEAMS:
+                request = signer.sign(None, json.dumps(members).encode(), host=self._root.host, signed=headers)
+                page = connection.exchange(request.render()).json
+                secrets += page["secrets"]
+                members["next_token"] = page["next_token"]
+        return sum(it.get("holder_count", 0) for it in secrets)
+
     def signing_requests(self, digests: Sequence[str]) -> list[bytes]:
         """Creates a P-256 key that the teams may use, and returns a request of one team for each digest in Base64."""
         document = policy({"Principal": {"AWS": self._roles}, "Action": "kms:Sign", "Resource": "*"})

@@ -203,7 +203,7 @@ def test_token_in_each_member_of_aws_calls(own_server: Node, service: str) -> No
     server = own_server
     key = {"AccessKeyId": server.access_key_id, "SecretAccessKey": server.secret_access_key}
     leaks = []
-    for operation in sorted(operations_of(server)[service] - {"GetConsoleSession"}):
+    for operation in sorted(operations_of(server)[service] - {"GetConsoleSession", "HoldSecrets"}):
         shape = model(service).operation_model(operation).input_shape
         if shape is None:
             continue
@@ -237,6 +237,16 @@ def test_token_in_each_member_of_conclaves_calls(server: Node, token: str) -> No
                 leaks += [f"{operation} {sent}: {leak}" for leak in leaks_in_error(answer)[:1]]
     assert not leaks, "\n".join(leaks)
     assert_node_has_no_token(server)
+
+
+@LONG
+@pytest.mark.parametrize("token", [APP_TOKEN, SHORT_TOKEN, JOIN_TOKEN], ids=["whole", "short", "join"])
+def test_token_in_each_member_of_a_hold(own_server: Node, token: str) -> None:
+    version = {"ARN": own_server.client().describe_secret(SecretId="shop/db")["ARN"], "VersionId": "1"}
+    usual = {"HoldId": "a" * 32, "Host": SHORT_TOKEN, "Program": "app", "Versions": [version]}
+    for sent in own_values(usual, token):
+        assert not leaks_in_error(own_server.call("HoldSecrets", sent))
+    assert_node_has_no_token(own_server)
 
 
 @pytest.mark.parametrize("token", [APP_TOKEN, *long_cases(SHORT_TOKEN, JOIN_TOKEN)], ids=["whole", "short", "join"])

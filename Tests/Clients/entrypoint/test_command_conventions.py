@@ -51,7 +51,7 @@ PLAIN = set(
     plan processes-max profile proxy-protocol-from python reason region reload-command repair-from
     requests-per-second-max resource role role-session-name s3-addressing-style s3-server-side-encryption scope seal
     seal-secret share-count share-threshold short-schedules team template threshold tls tls-names to token-owner user
-    watchers-max with""".split()
+    hold-renew-seconds watchers-max with""".split()
 )
 # Where an additive option names one thing: a destination, the root of a source, or the subject of a question.
 SINGLE = re.compile(

@@ -375,7 +375,8 @@ ROWS = [
 # Operations that do not return, change or destroy a secret or parameter value.
 OTHERS = {
     "secretsmanager": """
-        DescribeSecret GetRandomPassword GetResourcePolicy ListResourcePolicies ListSecretVersionIds ListSecrets ValidateResourcePolicy""",
+        DescribeSecret GetRandomPassword GetResourcePolicy ListResourcePolicies ListSecretVersionIds ListSecrets ValidateResourcePolicy
+        HoldSecrets""",
     "conclave": """
         CheckStandby CompareSecretAccess ConfirmRevocation DescribeBackups DescribeRotationSchedule ListRunners ListSeals PlanRotation
         BindLogin DescribeFunctionRole DescribeGrantPolicy

@@ -182,7 +182,7 @@ def operations(meter):
 
 
 def modelled_operations(operations, service):
-    return sorted(operations[service] - {"GetConsoleSession"})
+    return sorted(operations[service] - {"GetConsoleSession", "HoldSecrets"})
 
 
 def code_of(answer):
@@ -238,6 +238,11 @@ def test_largest_input_of_conclave_operations_stays_within_limits(meter, key):
         )
     )
     faults += faults_of("GetConsoleSession", cost)
+    arn = node.client().create_secret(Name="held", SecretString="a")["ARN"]
+    versions = [{"ARN": arn, "VersionId": f"{number:064}"} for number in range(1_000)]
+    hold = {"HoldId": "a" * 32, "Host": text(255), "Program": text(255), "Versions": versions}
+    cost = meter.cost(lambda: node.sign("HoldSecrets", hold, by=signer(node, key, "secretsmanager")))
+    faults += faults_of("HoldSecrets", cost)
     assert not faults, "\n".join(faults)
 
 

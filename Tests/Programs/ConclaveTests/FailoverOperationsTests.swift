@@ -33,7 +33,8 @@ struct FailoverOperationsTests {
             """,
             "secretsmanager": """
             BatchGetSecretValue CancelRotateSecret CreateSecret DeleteResourcePolicy DeleteSecret DescribeSecret
-            GetRandomPassword GetResourcePolicy GetSecretValue ListResourcePolicies ListSecretVersionIds ListSecrets
+            GetRandomPassword GetResourcePolicy GetSecretValue HoldSecrets
+            ListResourcePolicies ListSecretVersionIds ListSecrets
             PutResourcePolicy PutSecretValue RestoreSecret RotateSecret TagResource UntagResource UpdateSecret
             UpdateSecretVersionStage ValidateResourcePolicy
             """,

@@ -18,7 +18,7 @@ struct ItemGateTests {
             DescribeOwnAccess EditPolicyGrant EndAccessRequest EndConsoleSession GetConsoleSession GetFederationToken
             GetSessionToken ListAccessRequests ListMissingRights ListRequestableAccess RenewConsoleSession
             """
-        let comparisons = "CompareSecretAccess"
+        let comparisons = "CompareSecretAccess HoldSecrets"
         // `Authorizer.write` applies the gate.
         let writers = "BindLogin"
         let listed = [comparisons, readers, writers, scansAndWatches, withoutItems].flatMap {

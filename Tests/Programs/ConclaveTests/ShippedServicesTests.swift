@@ -28,7 +28,8 @@ struct ShippedServicesTests {
                 "conclave:ListAccessRequests",
                 "conclave:ListMissingRights", "conclave:ListRequestableAccess", "conclave:ListRequestableNames",
                 "conclave:PlanRotation", "conclave:RenewConsoleSession", "conclave:SearchParameters",
-                "conclave:SearchSecrets", "conclave:WatchSecrets", "ssm:GetParameters", "sts:AssumeRole",
+                "conclave:SearchSecrets", "conclave:WatchSecrets", "secretsmanager:HoldSecrets", "ssm:GetParameters",
+                "sts:AssumeRole",
                 "sts:AssumeRoleWithWebIdentity",
                 "sts:GetConsoleSession", "sts:GetFederationToken", "sts:GetSessionToken",
             ])
@@ -37,7 +38,7 @@ struct ShippedServicesTests {
 
     @Test func `only signatures and MACs need current data among the reads of KMS`() {
         let signing = ["kms:GenerateMac", "kms:Sign"]
-        #expect(operations { $0.isReadOnly != $0.allowsStaleRead }.sorted() == signing)
+        #expect(operations { $0.isReadOnly != $0.allowsStaleRead }.sorted() == signing + ["secretsmanager:HoldSecrets"])
         #expect(operations { !$0.worksOnOutdatedData }.filter { $0.hasPrefix("kms:") }.sorted() == signing)
     }
 
@@ -140,7 +141,10 @@ struct ShippedServicesTests {
                 "conclave:CreateAccessRequest", "conclave:EndSignInSessions", "conclave:PutAccessGrant",
                 "kms:CreateKey", "lambda:CreateFunction", "lambda:UpdateFunctionCode", "ssm:PutParameter",
             ])
-        #expect(operations { $0.cost != .light && $0.isRead && !$0.pausesPipeline } == ["conclave:WatchSecrets"])
+        #expect(
+            operations { $0.cost != .light && $0.isRead && !$0.pausesPipeline } == [
+                "conclave:WatchSecrets", "secretsmanager:HoldSecrets",
+            ])
     }
 
     @Test func `only one operation needs no signature`() {

@@ -1,0 +1,92 @@
+"""What the holds of running programs cost three nodes: processor time, log entries and audit records."""
+
+from __future__ import annotations
+
+import time
+from contextlib import ExitStack
+from pathlib import Path
+
+from support.metrics import metrics
+from support.wire import Connection, tls_context
+
+from .clusters import NODES
+from .fleet import TEAMS, Fleet
+from .load import cpu_seconds, raise_file_limit, wait_until_quiet
+from .table import Table, say
+from .watch import read_success
+
+RENEW_SECONDS = 20
+CORE_PERCENT_GOAL = 10
+# Longer than the delay with which a node stores the last use of a role.
+SETTLE_SECONDS = 65
+# While a login rotates, each node lists all holders this often for its findings.
+LIST_SECONDS = 5
+WRITTEN = ("conclave_raft_commit_index", "conclave_audit_records_total")
+
+
+class Holders:
+    """Each has its own connection, session and host. Their renewals are spread evenly over time and the nodes."""
+
+    def __init__(self, fleet: Fleet, count: int, stack: ExitStack) -> None:
+        self._fleet = fleet
+        self._count = count
+        self._stack = stack
+        self._context = tls_context(fleet.ca_file)
+        self._connections: list[Connection] = []
+        self._versions = [fleet.current_version(team) for team in range(TEAMS)]
+        self._call_count = 0
+
+    def renew(self, seconds: float) -> float:
+        """Connects each holder at its first turn. Returns the calls that were made, as a share of those that were due."""
+        due_count = round(seconds * self._count / RENEW_SECONDS)
+        began = time.monotonic()
+        for turn in range(due_count):
+            time.sleep(max(0, began + turn * seconds / due_count - time.monotonic()))
+            number = self._call_count % self._count
+            self._call_count += 1
+            if number == len(self._connections):
+                host, _, port = self._fleet.hosts[number % NODES].partition(":")
+                self._connections.append(self._stack.enter_context(Connection((host, int(port)), self._context)))
+            self._connections[number].send(self._fleet.hold_request(number, self._versions[number % TEAMS]))
+            read_success(self._connections[number])
+        return min(1, seconds / (time.monotonic() - began))
+
+
+def written(fleet: Fleet) -> list[float]:
+    samples = [metrics(node) for node in fleet.nodes]
+    return [max(it[WRITTEN[0]] for it in samples), sum(it[WRITTEN[1]] for it in samples)]
+
+
+def measure_holders(table: Table, place: Path, *, sizes: list[int], seconds: int) -> None:
+    count = max(sizes)
+    with ExitStack() as stack:
+        fleet = Fleet("this build", place / "fleet", stack, None, TEAMS)
+        fleet.renew_sessions(per_team=max(1, count // TEAMS))
+        raise_file_limit()
+        holders = Holders(fleet, count, stack)
+        wait_until_quiet(fleet.pids)
+        used = cpu_seconds(fleet.pids)
+        time.sleep(RENEW_SECONDS)
+        idle = 100 * (cpu_seconds(fleet.pids) - used) / RENEW_SECONDS
+        say(f"{count:,} holders connect")
+        holders.renew(SETTLE_SECONDS)
+        say("  they renew")
+        before, used = written(fleet), cpu_seconds(fleet.pids)
+        pace = holders.renew(seconds)
+        # Counts the time in which the calls were due, so that a slow load generator does not flatter the result.
+        added = 100 * (cpu_seconds(fleet.pids) - used) / seconds - idle / pace
+        entries, records = (after - former for after, former in zip(written(fleet), before))
+        used = cpu_seconds(fleet.pids)
+        held_count = fleet.holder_count()
+        query_milliseconds = 1000 * (cpu_seconds(fleet.pids) - used)
+    assert held_count == count, f"the cluster knows {held_count} holders"
+    total = added + NODES * query_milliseconds / 10 / LIST_SECONDS
+    table.add(
+        f"{count:,} holders add to three nodes, with their lists / renewals alone, % of a core",
+        f"{total:.1f} / {added:.1f}",
+        f"without holders: {idle:.1f}",
+        goal=f"< {CORE_PERCENT_GOAL}",
+        met=total < CORE_PERCENT_GOAL,
+    )
+    table.add("… log entries / audit records", f"{entries:.0f} / {records:.0f}", goal="0", met=entries == records == 0)
+    table.add("… one list of all holders, ms of processor time", f"{query_milliseconds:.0f}")
