@@ -72,7 +72,11 @@ struct SupervisorState {
         for _ in 0..<32 {
             guard notifications?.relayNext(from: processes, isRestarting: isRestarting) == true else { break }
         }
-        while let (signal, hasReachedGroup) = signals.next() { receive(signal, hasReachedGroup: hasReachedGroup) }
+        // Each signal may wait for the witness, so a steady stream of them must not prevent reaping.
+        for _ in 0..<8 {
+            guard let (signal, hasReachedGroup) = signals.next() else { break }
+            receive(signal, hasReachedGroup: hasReachedGroup)
+        }
         while let (process, change) = Children.nextChange() { handleChange(change, of: process) }
     }
 
