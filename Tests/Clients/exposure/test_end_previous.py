@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import json
 import shlex
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from subprocess import CompletedProcess
 
 import pytest
 
+from support.databases import PostgreSQL, running_database
 from support.exposure import current_value, enable_rotation, matches, offboard, store_login
 from support.functions import command, rotation
 from support.grants import GrantedUser, Person, call, put_grant
@@ -19,6 +21,12 @@ from support.stopped_rotation import RotatedLogin, url_of
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("exposure", "rotation"), LONG]
+
+
+@pytest.fixture(scope="module")
+def database() -> Iterator[PostgreSQL]:
+    with running_database(PostgreSQL) as started:
+        yield started
 
 
 @pytest.fixture(scope="module")
@@ -50,6 +58,17 @@ def wait_until_ended(login: RotatedLogin) -> None:
     wait_for(lambda: rotation(login.node, login.name)["EndPrevious"]["OldLogin"] == "ended", 60, "the end", every=0.2)
 
 
+def until_holder_is_named(run: Callable[[], CompletedProcess]) -> CompletedProcess:
+    """Repeats a command whose timeout may expire during the first rotation."""
+
+    def attempt() -> CompletedProcess | None:
+        done = run()
+        assert done.returncode == 1 and "still works" in done.stderr, done
+        return done if "gunicorn on web-1" in done.stderr else None
+
+    return wait_for(attempt, 90, "the wait for the holder", every=0.1)
+
+
 def forcing_advice(text: str) -> list[str]:
     (advice,) = [part for part in text.split("'") if part.endswith("--end-previous --force")]
     return shlex.split(advice)[1:]
@@ -59,14 +78,14 @@ def test_plain_rotation_and_find_value_say_that_the_leaked_login_works(node, dat
     login = RotatedLogin(node, database, "alternating", "url")
     done = command(node, "secret", "rotate", login.name, "--function", login.function, "--yes")
     assert "The previous login still works" in done.stdout and "--end-previous" in done.stdout, done
-    assert (False, True) in matches(node, login.first["password"], "isCurrent", "loginWorks")
+    assert (False, True) in matches(node, login.first["password"], "is_current", "login_works")
 
     done = end_previous(login, "--format", "json")
-    assert done.returncode == 0 and json.loads(done.stdout)["oldLoginWorks"] is False, done
+    assert done.returncode == 0 and json.loads(done.stdout)["old_login_works"] is False, done
     assert not database.accepts(login.first) and database.accepts(login.read())
-    assert matches(node, login.first["password"], "isCurrent", "loginWorks") == {(False, None)}
+    assert matches(node, login.first["password"], "is_current", "login_works") == {(False, None)}
     done = command(node, "secret", "rotate", login.name, "--format", "json")
-    assert json.loads(done.stdout)["oldLoginWorks"] is True
+    assert json.loads(done.stdout)["old_login_works"] is True
 
 
 @pytest.mark.parametrize(("users", "count"), [("single", 1), ("alternating", 2)])
@@ -83,8 +102,7 @@ def test_holder_keeps_the_leaked_login_alive(node, database, way_out):
     leaked = login.read()
     with hold(login).renewed() as holder:
         for _ in range(2):
-            done = end_previous(login, "--timeout-seconds", "5")
-            assert done.returncode == 1 and "still works" in done.stderr and "gunicorn on web-1" in done.stderr, done
+            done = until_holder_is_named(lambda: end_previous(login, "--timeout-seconds", "2"))
         assert database.accepts(leaked) and rotation_count(node, login.name) == 2
         second = login.read()
         if way_out == "force":
@@ -99,7 +117,7 @@ def test_holder_keeps_the_leaked_login_alive(node, database, way_out):
 
 def test_first_rotation_waits_too_and_copies_are_named(node, database):
     login = set_up(node, database)
-    leaked, copy = login.read(), new_name("copy")
+    leaked, copy = login.read(), new_name("elsewhere") + "/URL"
     login.client.create_secret(Name=copy, SecretString=url_of(leaked))
     with hold(login).renewed():
         login.cli("rotate", login.name)
@@ -144,14 +162,15 @@ def test_generated_value_rotates_once(node):
 @pytest.mark.parametrize("place", ["laptop", "node"])
 def test_offboarding_waits_for_applications_but_not_for_the_leaver(node, provider, database, place):
     login = set_up(node, database)
-    team, copy = new_name("team"), new_name("copy")
+    team, copy = new_name("team"), new_name("elsewhere") + "/URL"
     put_grant(node, Team=team, Pattern=login.name)
     put_grant(node, Team=team, Pattern=copy, Right="write")
     person, known = Person(node, provider, team), login.read()
     person.sm.create_secret(Name=copy, SecretString=person.read(login.name))
     with hold(login, credentials=person.credentials, host="laptop").renewed(), hold(login).renewed() as holder:
-        done = offboard(node, person.email, "--rotate", "--timeout-seconds", "5", place=place)
-        assert done.returncode == 1 and "still works" in done.stderr and "gunicorn on web-1" in done.stderr, done
+        done = until_holder_is_named(
+            lambda: offboard(node, person.email, "--rotate", "--timeout-seconds", "2", place=place)
+        )
         assert "laptop" not in done.stderr and forcing_advice(done.stderr) and database.accepts(known)
         holder.versions = hold(login).versions
         done = offboard(node, person.email, "--rotate", place=place)
