@@ -42,6 +42,9 @@ class FakeCluster:
         self.authority: Authority = like.authority if like else Authority(folder)
         self.values: dict[tuple[str, str], dict] = like.values if like else {}
         self.reads: list[str] = []
+        # The calls of HoldSecrets, each with the client's `port`, and the error code with which they are refused.
+        self.holds: list[dict] = []
+        self.hold_refusal: str | None = None
         self.lifetime = 3600
         self.sessions = 0
         self.requests: list[dict] = []
@@ -59,7 +62,12 @@ class FakeCluster:
 
             def do_POST(self) -> None:
                 body = self.rfile.read(int(self.headers["content-length"])).decode()
-                self.reply(*fake.answer(self.headers, body))
+                if self.headers["x-amz-target"] == "secretsmanager.HoldSecrets" and not fake.refusal:
+                    fake.holds.append({**json.loads(body), "port": self.client_address[1]})
+                    refusal = fake.hold_refusal
+                    self.reply(*((400, json.dumps({"__type": refusal})) if refusal else (200, '{"RenewSeconds": 1}')))
+                else:
+                    self.reply(*fake.answer(self.headers, body))
 
             def do_GET(self) -> None:
                 is_ca_request = self.path == "/v1/sign-in/ca"
@@ -220,8 +228,24 @@ class Agent:
         return (self.credentials() or {}).get("AccessKeyId", "")
 
 
-def put(cluster: FakeCluster, name: str, value: str) -> None:
-    cluster.values[name, "AWSCURRENT"] = {"SecretString": value}
+def put(cluster: FakeCluster, name: str, value: str, version: str = "v") -> None:
+    cluster.values[name, "AWSCURRENT"] = {"SecretString": value, "VersionId": version}
+
+
+def wait_for_hold(cluster: FakeCluster, *versions: str, follows: bool | None = None) -> dict:
+    """Waits until the latest statement has exactly these versions, like `prod/db v1`, and returns it."""
+
+    def latest() -> dict | None:
+        hold = cluster.holds[-1] if cluster.holds else None
+        stated = hold and sorted(f"{version['ARN']} {version['VersionId']}" for version in hold["Versions"])
+        return hold if hold and stated == sorted(versions) and follows in (None, hold["FollowsAtOnce"]) else None
+
+    return dict(wait_for(latest, 20, f"a hold on {versions}"))
+
+
+def wait_for_renewals(cluster: FakeCluster, count: int = 2) -> None:
+    before = len(cluster.holds)
+    wait_for(lambda: len(cluster.holds) >= before + count, 20, "renewals of the hold")
 
 
 def wait_for_content(path: Path, text: str) -> None:
