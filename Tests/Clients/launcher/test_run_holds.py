@@ -16,12 +16,12 @@ from typing import Any
 import pytest
 
 from support.agent import FakeCluster, put, wait_for_hold, wait_for_renewals
+from support.grants import call
 from support.launched import IDLE, LaunchedScript, children, run_script, state, store
 from support.marks import LISTS_OPEN_FILES, LONG
 from support.node import Node, executable, new_value, plain_environment
 from support.parameters import new_path
 from support.parameters import put as put_parameter
-from support.grants import call
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("launcher")
