@@ -4,6 +4,7 @@ internal import Crypto
 internal import Encodings
 internal import LMDB
 internal import ParameterStore
+internal import Policies
 internal import Secrets
 internal import State
 internal import Synchronization
@@ -79,10 +80,11 @@ final class HoldStatement: Sendable {
 }
 
 extension Call {
-    /// Keeps the versions of the items that exist and that the caller may read, under their ARNs in this region.
+    /// Keeps the versions of the items that the caller may read, under their ARNs in this region.
     ///
     /// It asks about the item as it is now. A holder that may read only the current version must go on holding that
-    /// version when it has become the previous one.
+    /// version when it has become the previous one. A program outlives a deleted item too, for which the right to read
+    /// its name decides.
     fileprivate func readable(_ versions: [Hold.Version], by permissions: CallerPermissions) throws(APIError)
         -> [Hold.Version]
     {
@@ -105,11 +107,21 @@ extension Call {
             else { return false }
             return try mayReadCurrentValue(of: id, by: permissions)
         }
-        guard let resource = key(ofSecret: arn), let row = WatchedSecrets.key(of: resource) else { return false }
+        guard let address = (try? target(arn))?.address, let row = WatchedSecrets.key(of: address.key.resource) else {
+            return false
+        }
         let secret = try store.runQuery { store in
             try store.environment.read { txn in try WatchedSecrets.change(at: row, in: store, txn) }
         }
-        guard let secret, secret.arn.description == arn, try items.includes(change: secret) else { return false }
+        guard let secret, secret.arn.description == arn else {
+            guard address.key.account == account, let suffix = address.suffix,
+                services.scope.arn(account: account, SecretReference(name: address.key.name, suffix: suffix))
+                    .description == arn, try items.includes(ItemSelector(.secret, address.key.resource))
+            else { return false }
+            return try AccessCheck(self, permissions, on: .secret(.missing(address), id: arn)) { _ in nil }
+                .isAllowed(.getSecretValue)
+        }
+        guard try items.includes(change: secret) else { return false }
         return try secret.filterReadable(by: permissions, self) != nil
     }
 

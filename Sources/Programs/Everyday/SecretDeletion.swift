@@ -60,18 +60,17 @@ struct SecretDelete: AsyncParsableCommand {
         // The lookup is optional, since permission to delete must be enough.
         let mayDescribe = try await !secret.client.lacksPermission("secretsmanager:DescribeSecret", on: secret.id)
         var description: SecretsAnswer?
-        // Only a secret that rotates is worth a wait for its holders, since most others are no logins.
-        let login = try await HolderList.settled(waits: !confirmation.hasConsentFlag && !confirmation.isDryRun) {
+        let described = try await HolderList.settled(waits: !confirmation.hasConsentFlag && !confirmation.isDryRun) {
             guard mayDescribe else { return .null }
             description = try await secret.send("DescribeSecret") { json in
                 json.member("CheckDeletion", true)
                 json.member("ListHolders", true)
             }
-            return description?.json.flatMap { $0["RotationLambdaARN"] == nil ? nil : $0 } ?? .null
+            return description?.json ?? .null
         }
         let holders =
-            HolderList(description?.json ?? .null).lines()
-            + (HolderList(login).isComplete ? [] : ["possibly others, since a node has started or does not answer"])
+            HolderList(described).lines()
+            + (HolderList(described).isComplete ? [] : ["possibly others, since a node has started or does not answer"])
         let isPersonal = try await Self.isPersonalLogin(description, secret.client)
         if force || confirmation.isDryRun || !holders.isEmpty {
             let isConfirmed = confirmation.isConfirmed && (confirmation.acceptsLoss || !force)
@@ -103,6 +102,7 @@ struct SecretDelete: AsyncParsableCommand {
         }
         let answer = try await secret.call("DeleteSecret") { json in
             json.member("KeepIfNeeded", true)
+            if described["ARN"] == nil, !confirmation.isConfirmed { json.member("KeepIfHeld", true) }
             if force {
                 json.member("ForceDeleteWithoutRecovery", true)
             } else {

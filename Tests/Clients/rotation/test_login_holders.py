@@ -70,17 +70,60 @@ def test_holders_are_found_by_their_login_in_any_value(node, sm):
     assert (answer["CopyCount"], answer["Ends"]) == (0, "current")
     assert logins(node, owned.name) == expected
 
+    sm.delete_secret(SecretId=other + "moved", ForceDeleteWithoutRecovery=True)
+    ssm.delete_parameter(Name=f"/{other}url")
+    assert logins(node, owned.name) == expected
+
 
 @LONG
-def test_only_a_reader_learns_the_hosts(node, sm, cli):
+def test_a_deleted_copy_stays_held_by_its_readers_only(node, sm):
     owned = OwnedLogin(node, "url")
-    rights = ("conclave:DescribeRotation", "secretsmanager:DescribeSecret", "secretsmanager:RotateSecret")
-    blind = cli.as_identity(user(node, *rights, "secretsmanager:DeleteSecret"))
+    other = make_folder(sm, {"URL": owned.text()})
+    held, reader = current(node, other + "URL"), granted_user(node, read=other)
+    with Hold(node, held, credentials=reader.credentials).renewed() as hold:
+        assert logins(node, owned.name) == {"gunicorn": ("current", True)}
+        sm.delete_secret(SecretId=other + "URL", ForceDeleteWithoutRecovery=True)
+        Hold(node, held, credentials=user(node).credentials, program="stranger").state()
+        hold.state()
+        assert logins(node, owned.name) == {"gunicorn": ("current", True)}
+        revoked = command(node, "access", "revoke", "--user", reader.arn.rpartition("/")[2], "--read", other + "*")
+        assert revoked.returncode == 0, revoked.stderr
+        assert logins(node, owned.name) == {}
+
+
+@LONG
+def test_the_other_user_outlasts_a_switch_to_one_user(node):
+    owned = OwnedLogin(node, "json")
+    ended, one_user = (current(node, owned.name)[0], owned.first_version), owned.function
+    other = current(node, owned.name)
+    owned.function = register(node, "conclave.postgresql-alternating-users")
+    owned.rotate(user="app_clone")
+    owned.function = one_user
+    owned.rotate()
+    Hold(node, other, program="other").state()
+    Hold(node, ended, program="first").state()
+    assert logins(node, owned.name) == {"other": ("previous", False), "first": ("ended", False)}
+
+
+@LONG
+def test_no_missing_right_skips_the_check_and_readers_and_rotators_learn_the_hosts(node, sm, cli):
+    owned = OwnedLogin(node, "url")
+    describe, delete = "secretsmanager:DescribeSecret", "secretsmanager:DeleteSecret"
+    rotator = cli.as_identity(user(node, describe, "secretsmanager:RotateSecret", "lambda:InvokeFunction"))
+    reader = cli.as_identity(granted_user(node, read=owned.folder))
+    blind, deleter = cli.as_identity(user(node, describe, delete)), cli.as_identity(user(node, delete))
     with Hold(node, current(node, owned.name), host="web-7").renewed():
+        assert "gunicorn on web-7" in rotator.refusal("rotate", owned.name, "--yes")
+        # The findings advise this command.
+        for team in (rotator, reader):
+            assert b"gunicorn on web-7" in team.attempt("rotate", owned.name, "--dry-run").stderr
         for words in (["rotate", owned.name, "--yes"], ["delete", owned.name]):
             assert "gunicorn on web-7" in cli.refusal(*words)
             refusal = blind.refusal(*words)
             assert "1 program that you cannot see" in refusal and "web-7" not in refusal
+        assert "held by 1 running program" in deleter.refusal("delete", owned.name)
+        assert deleter.attempt("delete", owned.name, "--yes").returncode == 0
+        sm.restore_secret(SecretId=owned.name)
         assert b"gunicorn on web-7" in cli.attempt("delete", owned.name, "--yes").stderr
     assert "DeletedDate" in sm.describe_secret(SecretId=owned.name)
 
@@ -121,10 +164,14 @@ def test_no_rotation_starts_until_holders_can_have_reported_after_a_restart(tmp_
         owned = OwnedLogin(node, "url")
         rules = {"ScheduleExpression": "rate(3 seconds)"}
         hold = Hold(node, current(node, owned.name)).state()
+        folder = make_folder(owned.sm, {"URL": "postgres://other:password@db.invalid/shop", "COLOUR": "red"})
         owned.sm.rotate_secret(SecretId=owned.name, RotationRules=rules, RotateImmediately=False)
         Invocation(node, owned.function).end()
         node.kill()
         node.start(same_port=True)
+        for name, is_complete in (("URL", False), ("COLOUR", True)):
+            answer = node.call("DescribeSecret", {"SecretId": folder + name, "ListHolders": True})
+            assert answer.json["HoldersComplete"] == is_complete
         wait_for(lambda: "report again" in str(dependants(node, owned.name).get("WaitsFor")), 8, "the reason")
         with ThreadPoolExecutor() as pool:
             refused = pool.submit(command, node, "secret", "rotate", owned.name)
@@ -166,6 +213,7 @@ def test_a_program_from_before_the_setup_holds_the_second_rotation(site, databas
         application.schedule("3 seconds")
         application.wait_for_finding("login-held", "gunicorn on web-1")
         assert "web-1" not in json.dumps(application.wait_for_finding("rotation-held"))
+        assert f"secret rotate {name} --dry-run" in json.dumps(application.wait_for_finding("rotation-held"))
         assert "gunicorn on web-1" in command(site, "rotation", "show", name).stdout
         wait_for(lambda: rotation(site, name).get("NextTryDate", math.inf) < time.time() - 3, 30, "a late rotation")
         assert application.last_rotation() == before and database.accepts(application.first)
@@ -210,6 +258,7 @@ def test_a_rotation_despite_a_holder_raises_a_lockout(site, database, way):
         assert host not in json.dumps(application.wait_for_finding("rotation-lockout"))
         application.wait_for_finding("login-held", host, "no longer works")
         assert host in command(site, "rotation", "show", name).stdout
+        assert f"{host}, with the ended login" in command(site, "secret", "rotate", name, "--dry-run").stderr
         assert current_value(application.sm, direct) == current_value(application.sm, name)
         hold.release()
     application.wait_for_no_finding()

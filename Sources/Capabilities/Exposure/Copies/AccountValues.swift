@@ -62,7 +62,8 @@ struct AccountValues: Sendable {
         changedRows.formUnion(numbers.map { Set($0.compactMap { rowsBySecretNumber[$0] }) } ?? rotatedRows)
     }
 
-    /// Reads the versions that are newly held. A version never changes, so each is decrypted once.
+    /// Reads the versions that are newly held. Each is decrypted once, unless its parameter changes, since one that is
+    /// created again uses the same numbers.
     ///
     /// - Parameter versions: With the name of each one's secret or parameter.
     mutating func noteHeld(_ versions: [Hold.Version: String], isComplete: Bool) {
@@ -70,8 +71,12 @@ struct AccountValues: Sendable {
         for (version, name) in versions {
             // This node may not have applied a version yet, so an unread one is tried again after a change.
             let known = heldValues[version]
-            guard known == nil || known?.filter == nil && (!changedRows.isEmpty || rereadAt <= .now) else { continue }
-            let filter = store.exposure.value(of: version, named: name)?.filter
+            let parameter = ParameterID(arn: version.arn).flatMap { WatchedParameters.key(of: $0.resource) }
+            guard
+                known == nil || known?.filter == nil && (!changedRows.isEmpty || rereadAt <= .now)
+                    || parameter.map({ changedRows.contains(CurrentValue.Row(isParameter: true, key: $0)) }) == true
+            else { continue }
+            let filter = store.exposure.value(of: version, named: name)?.filter ?? known?.filter
             heldValues[version] = HeldValue(name: name, filter: filter)
             guard filter != nil || known == nil else { continue }
             for (owner, search) in searches
@@ -192,6 +197,10 @@ struct AccountValues: Sendable {
             for (index, copy) in search.use.copies.enumerated() {
                 search.use.copies[index].follows = copy.canFollow && followers.contains(copy.name)
             }
+        }
+        // With one user, no rotation ends the login of a user who has alternated earlier.
+        if planned == nil, !rotating.keepsCurrentLogin {
+            search.use.copies.removeAll { $0.age == .previous && !$0.follows }
         }
         // After many edits, no version has the previous login any more, although it still works.
         let knowsPrevious = logins.searches.contains { $0.age == .previous }

@@ -45,8 +45,8 @@ enum CopyFindingCode: String, FindingCode {
                     login](docs/reference/rotation.md#holders) which it would end.
                     """,
                 fix: """
-                    Restart the programs that `conclave rotation show` names. With one database user, run them under \
-                    `conclave run --restart` without jitter, or give the rotation `--admin`.
+                    Restart the programs that `conclave secret rotate SECRET --dry-run` names. With one database \
+                    user, run them under `conclave run --restart` without jitter, or give the rotation `--admin`.
                     """)
         case .loginHeld:
             FindingEntry(

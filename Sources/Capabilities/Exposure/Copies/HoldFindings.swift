@@ -39,7 +39,7 @@ extension AccountValues.Search {
                         ? "A login of \(name) that no longer works is still held by \(programs)."
                         : "The rotation of \(name) waits, since it would end the login of \(programs). It then starts by itself.",
                     advice: (isLockout ? "Restart each." : remedy)
-                        + (namesHolders ? "" : " To list them: conclave rotation show \(name)"),
+                        + (namesHolders ? "" : " To list them: conclave secret rotate \(name) --dry-run"),
                     // Such a program is restarting already.
                     gracePeriod: .seconds(holders.allSatisfy(\.hold.followsAtOnce) ? 15 : 0),
                     isConfidential: namesHolders)

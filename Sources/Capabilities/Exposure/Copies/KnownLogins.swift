@@ -59,6 +59,11 @@ struct KnownLogins {
             history.logins.shape = shape
             let logins = Array(ValueLogin.all(in: current, of: history).prefix(1))
             for previous in ValueLogin.previous(to: logins, in: history) { add(previous.password, .previous) }
+        } else if let other = own.last(where: {
+            !$0.version.isPending && $0.version.value.flatMap(shape.credentials)?.user != login.user
+        }) {
+            // The users have alternated earlier, and a function for one user never changes the other's password.
+            add(other.password, .previous)
         }
         for (version, password) in own.reversed() where !version.isPending {
             add(password, .ended)

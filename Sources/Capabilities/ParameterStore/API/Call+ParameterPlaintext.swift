@@ -13,6 +13,7 @@ extension Call {
     }
 
     /// Whether the caller may read the parameter and use the key of its current version. It decrypts no value.
+    /// For a parameter that does not exist, the right to its name decides.
     package func mayReadCurrentValue(of id: ParameterID, by permissions: CallerPermissions) throws(APIError) -> Bool {
         let reader = ParameterReader(self, permissions)
         let parameters = store.parameters
@@ -21,7 +22,8 @@ extension Call {
             let version = try parameters.version(record.retainedVersions.upperBound, of: record, in: txn)
             return (version, try parameters.accessAttributes(of: record, in: txn))
         }
-        guard let (version, attributes) = found, try reader.canRead(id, attributes) else { return false }
+        let (version, attributes) = found ?? (nil, ParameterAccessAttributes())
+        guard try reader.canRead(id, attributes) else { return false }
         guard let version, let generation = version.value.generation else { return true }
         let material = try? material(
             of: .key(generation.key), generation, for: .decrypt, parameter: id.arn(in: services.scope),

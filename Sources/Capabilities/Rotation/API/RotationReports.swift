@@ -1,7 +1,6 @@
 internal import API
 package import JSON
 internal import LMDB
-internal import Policies
 internal import RotationClient
 internal import Secrets
 internal import State
@@ -14,59 +13,26 @@ enum DescribeRotation: SecretOperation {
 
     struct Input: SecretInput {
         let secretID: String
-        let listsDependants: Bool
-        /// Whether the caller will rotate despite the dependants, which the audit record then names.
-        let isForced: Bool
-        let endsPrevious: Bool
+        let dependants: DependantsReport.Request?
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
-            listsDependants = members.flag("ListDependants")
-            isForced = members.flag("Force")
-            endsPrevious = members.flag("EndPrevious")
+            dependants = DependantsReport.Request(reading: &members)
         }
     }
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationStatus> {
         try call.require(secret).flatMap { record throws(APIError) in
             try call.read { [gate = call.services.state.rotationGate] store in
-                (
-                    try RotationStatus(of: record, hasDetails: true, gate: gate, at: call.now, in: store),
-                    input.listsDependants ? try store.rotations.rotatingLogin(of: record) : RotatingLogin()
-                )
+                try RotationStatus(of: record, hasDetails: true, gate: gate, at: call.now, in: store)
             }
-        }.flatMap { status, login throws(APIError) in
-            var status = status
-            status.binding = try call.visibleBinding(of: status.report)
-            // A user's own function has no dependants but its readers.
-            guard login.shape != nil || login.owedEnding?.oldLogin == .previous else { return .now(status) }
-            return try call.loginUse(of: status.arn.secretKey).map { [status] use throws(APIError) in
-                try adding(use, isDue: login.dueAt.map { $0 <= call.now } == true, to: status, input, call)
+        }.flatMap { status throws(APIError) in
+            try call.dependants(of: status.report.record, input.dependants).map { dependants throws(APIError) in
+                var status = status
+                (status.binding, status.dependants) = (try call.visibleBinding(of: status.report), dependants)
+                return status
             }
         }
-    }
-
-    private static func adding(_ use: LoginUse, isDue: Bool, to status: RotationStatus, _ input: Input, _ call: Call)
-        throws(APIError) -> RotationStatus
-    {
-        var (use, status) = (use, status)
-        // Whoever may rotate the secret can tell anyway whether its schedule waits.
-        let mayRotate = try call.services.authorizer.check(call.resource, call).isAllowed(
-            Action("secretsmanager:\(RotateSecret.name)"))
-        let isTold = { [isChecked = use.hasPassedCheck] (copy: PasswordCopy) in
-            isChecked && (mayRotate || !copy.isGuessable)
-        }
-        use.copies = use.copies.filter(isTold)
-        use.keepHolders { [arn = status.arn.description] in $0.arn == arn || isTold($0) }
-        let mayRead = call.mayRead(SecretAddress(key: status.arn.secretKey, suffix: status.arn.suffix))
-        let dependants = input.endsPrevious ? use.dependantsOfEnding() : use.dependants(for: .manual)
-        status.copyCount = dependants.copies.count
-        status.holders = HolderReport(of: use, dependants, namesHolders: mayRead)
-        if isDue { status.waitsFor = use.dependants(for: use.purpose).obstacles(namingHolders: mayRead) }
-        if input.isForced, mayRotate {
-            status.holders?.auditForce(copies: [], unreadableCopyCount: dependants.copies.count, call)
-        }
-        return status
     }
 }
 
@@ -155,11 +121,7 @@ struct RotationStatus: OutputStructure {
     private var isPersonalLogin = false
     /// Nil for a user's own function.
     private var previousLoginWorks: Bool?
-    /// How many copies a rotation by hand would end; nil unless the caller has asked about a shared login.
-    var copyCount: Int?
-    var holders: HolderReport?
-    /// What holds back a rotation that is due.
-    var waitsFor = RotationObstacles()
+    var dependants: DependantsReport?
     private var followers: FollowerReport?
 
     init(of record: SecretRecord, hasDetails: Bool, gate: (any RotationGate)?, at now: Timestamp, in store: StateStore)
@@ -194,10 +156,7 @@ struct RotationStatus: OutputStructure {
         if isSwitchingOver { json.member("SwitchingOver", true) }
         login.write(to: &json)
         if isPersonalLogin { json.member("PersonalLogin", true) }
-        if let copyCount { json.member("CopyCount", Int64(copyCount)) }
-        holders?.write(to: &json)
-        if !waitsFor.phrases.isEmpty { json.array("WaitsFor", waitsFor.phrases) { $0.string($1) } }
-        if waitsFor.areOnlyReaders { json.member("WaitsOnlyForReaders", true) }
+        dependants?.write(to: &json)
         if let previousLoginWorks { json.member("PreviousLoginWorks", previousLoginWorks) }
         if let ending = rotation.settings?.ending {
             json.object("EndPrevious") { json in

@@ -1,10 +1,12 @@
 package import API
 internal import AuditRecords
+internal import CommandLine
 internal import Encodings
 package import JSON
 internal import NIOCore
 internal import RotationClient
 package import Secrets
+internal import State
 
 /// The members of a response that say which programs hold a login or a secret.
 package struct HolderReport: Sendable {
@@ -16,7 +18,7 @@ package struct HolderReport: Sendable {
     private let rows: [Row]
     private let isComplete: Bool
     private var endedLogin: PasswordCopy.Age?
-    /// False for a caller who may not read the secret, and gets only the counts.
+    /// False for a caller who gets only the counts.
     private let namesHolders: Bool
 
     init(of use: LoginUse, _ dependants: LoginDependants, namesHolders: Bool) {
@@ -41,10 +43,23 @@ package struct HolderReport: Sendable {
     }
 
     /// The holders of any version of the secret itself.
-    package init(of arn: SecretARN, among holds: ClusterHolds, _ call: Call) {
-        rows = (holds.byARN[arn.description] ?? []).map { ($0, nil, false) }
-        isComplete = holds.isComplete
-        namesHolders = call.mayRead(SecretAddress(key: arn.secretKey, suffix: arn.suffix))
+    package init(of record: SecretRecord, among holds: ClusterHolds, _ call: Call) {
+        rows = (holds.byARN[call.store.secrets.arn(of: record).description] ?? []).map { ($0, nil, false) }
+        // Programs hold only database logins, so no holder of any other value can be missing.
+        isComplete =
+            holds.isComplete
+            || record.rotation == nil
+                && (try? call.store.rotations.currentValue(of: record)).map {
+                    LoginDetection.mayBeLogin($0, named: record.name.rawValue)
+                } == false
+        namesHolders = call.mayRead(SecretAddress(key: record.key, suffix: record.suffix))
+    }
+
+    /// Why a deletion needs consent; nil if no program holds the secret.
+    package var deletionObstacle: String? {
+        let count = rows.reduce(0) { $0 + $1.hold.count }
+        guard count == 0 else { return "it is held by \(count.counted("running program"))" }
+        return isComplete ? nil : "running programs may hold it: a node has started or does not answer"
     }
 
     package func write(to json: inout JSONWriter) {

@@ -51,9 +51,9 @@ package struct RotationScheduler: LeaderTask {
         where dueCommands.contains(where: { $0.command.value is SecretRotationCommand }) {
             let inUse = try await secretsThatWait(at: now, holds: await cluster.holds(maxAge: maxAge))
             dueCommands = try rotations.dueCommands(by: now, limit: Self.proposalsMax, gate: gate, inUse: inUse)
-        }
-        for (index, due) in dueCommands.enumerated().reversed() where try await waitsForReaders(due, at: now) {
-            dueCommands.remove(at: index)
+            for (index, due) in dueCommands.enumerated().reversed() where try await waitsForReaders(due, at: now) {
+                dueCommands.remove(at: index)
+            }
         }
         // The round after a full batch starts at once.
         if dueCommands.count < Self.proposalsMax { dueCommands += try dailyChecks.dueCommands(by: now, gate: gate) }

@@ -18,6 +18,8 @@ enum DeleteSecret: SecretOperation {
         let force: Bool?
         /// Conclave's own member; see ``DeletionGuard``.
         let keepsIfNeeded: Bool
+        /// Conclave's own member, for a caller who may not describe the secret, and so cannot list its holders.
+        let keepsIfHeld: Bool
         var isForced: Bool { force == true }
 
         init(reading members: inout Members) {
@@ -25,6 +27,7 @@ enum DeleteSecret: SecretOperation {
             windowDays = members.optional("RecoveryWindowInDays", Shapes.recoveryWindowInDays)
             force = members.optional("ForceDeleteWithoutRecovery", BooleanShape())
             keepsIfNeeded = members.flag("KeepIfNeeded")
+            keepsIfHeld = members.flag("KeepIfHeld")
         }
     }
 
@@ -50,9 +53,27 @@ enum DeleteSecret: SecretOperation {
         let mode = try deletionMode(input)
         return try askGuards(of: secret, asksAll: input.keepsIfNeeded, call).flatMap { refusal throws(APIError) in
             if let refusal { throw APIError(.invalidRequest, refusal) }
+            return try refuseIfHeld(secret, input, call)
+        }.flatMap { _ throws(APIError) in
             guard !input.isForced else { return try forceDelete(secret, call) }
             return try call.change(secret) { secret in .deleteSecret(secret, mode) }.map { outcome throws(APIError) in
                 try output(outcome)
+            }
+        }
+    }
+
+    private static func refuseIfHeld(_ target: SecretTarget, _ input: Input, _ call: Call) throws(APIError) -> Reply<
+        Void
+    > {
+        guard input.keepsIfHeld else { return .now(()) }
+        return try call.find(target).flatMap { record throws(APIError) in
+            guard let record else { return .now(()) }
+            return try call.holds().map { holds throws(APIError) in
+                guard let obstacle = HolderReport(of: record, among: holds, call).deletionObstacle else { return }
+                throw APIError(
+                    .invalidRequest,
+                    "\(record.name.rawValue) is not deleted, because \(obstacle). Such a program fails at its next start. "
+                        + "To delete it anyway, add \(input.isForced ? "--accept-data-loss" : "--yes").")
             }
         }
     }

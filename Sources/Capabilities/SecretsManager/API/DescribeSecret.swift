@@ -19,12 +19,15 @@ enum DescribeSecret: SecretOperation {
         let checksDeletion: Bool
         /// Conclave's own member, which asks for the programs that hold the secret.
         let listsHolders: Bool
+        /// Conclave's own members, since a caller may rotate without the right to DescribeRotation.
+        let dependants: DependantsReport.Request?
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
             checksLogin = members.flag("CheckLogin")
             checksDeletion = members.flag("CheckDeletion")
-            listsHolders = members.flag("ListHolders")
+            dependants = DependantsReport.Request(reading: &members)
+            listsHolders = members.flag("ListHolders") && dependants == nil
         }
     }
 
@@ -42,10 +45,16 @@ enum DescribeSecret: SecretOperation {
                     return description
                 }
             }.flatMap { description throws(APIError) in
+                try call.dependants(of: record, input.dependants).map { dependants in
+                    var description = description
+                    description.dependants = dependants
+                    return description
+                }
+            }.flatMap { (description: SecretDescription) throws(APIError) in
                 guard input.listsHolders else { return .now(description) }
                 return call.holds().map { holds in
                     var description = description
-                    description.holders = HolderReport(of: call.arn(of: record), among: holds, call)
+                    description.holders = HolderReport(of: record, among: holds, call)
                     return description
                 }
             }
@@ -68,6 +77,7 @@ struct SecretDescription: OutputStructure {
     var hasOwnedLogin = false
     var deletionRefusal: String?
     var holders: HolderReport?
+    var dependants: DependantsReport?
 
     init(_ record: SecretRecord, _ call: Call, versionsMember: StaticString) {
         arn = call.arn(of: record).description
@@ -96,6 +106,7 @@ struct SecretDescription: OutputStructure {
         if hasOwnedLogin { json.member("HasOwnedLogin", true) }
         json.member("DeletionRefusal", ifPresent: deletionRefusal)
         holders?.write(to: &json)
+        dependants?.write(to: &json)
     }
 
     /// The record has come without its deprecated versions. The member is left out when no version has a label.

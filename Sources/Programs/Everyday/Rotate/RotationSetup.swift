@@ -121,16 +121,18 @@ struct RotationSetup {
         guard let status = isForced ? try? await describeDependants() : try await describeDependants() else {
             return nil
         }
+        if confirmation.isDryRun, case let holders = HolderList(status).lines(), !holders.isEmpty {
+            FileHandles.printToStandardError((["Holders of \(metadata.name):"] + holders).joined(separator: "\n  "))
+        }
         try refuseToEnd([], unreadableCount: Self.count(status["CopyCount"]))
         try refuseToLockOut(HolderList(status))
         return nil
     }
 
-    /// Somebody who may not read the value learns no names, since those would confirm a guessed password.
-    private func describeDependants() async throws -> JSONValue? {
-        guard try await !client.lacksPermission("conclave:DescribeRotation", on: metadata.arn) else { return nil }
-        return try await HolderList.settled(waits: waitsForHolders) {
-            try await client.call("DescribeRotation", of: "Conclave", isIdempotent: true) { json in
+    /// Somebody who may not read the value learns no copy's name, since that would confirm a guessed password.
+    private func describeDependants() async throws -> JSONValue {
+        try await HolderList.settled(waits: waitsForHolders) {
+            try await client.call("DescribeSecret", isIdempotent: true) { json in
                 json.member("SecretId", metadata.arn)
                 json.member("ListDependants", true)
                 json.member("Force", isForced)

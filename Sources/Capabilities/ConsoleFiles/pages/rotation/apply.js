@@ -36,8 +36,8 @@ import { rotate } from "./schedule-editor.js";
 const UNCERTAIN = ["NoAnswer", "InternalServiceError"];
 
 /**
- * Returns the plan of a rotation with the given function. A caller who may not read the value only learns how many
- * copies and holders it has.
+ * Returns the plan of a rotation with the given function. A caller who may not read the value only learns its holders,
+ * and how many copies it has.
  * @param {Secret} secret
  * @param {string | undefined} FunctionName
  * @param {{ Force?: boolean, EndPrevious?: boolean }} [members] `Force` records in the audit trail what is locked out.
@@ -53,12 +53,8 @@ export async function planWith({ ARN }, FunctionName, members) {
       if (!["AccessDenied", "DecryptionFailure"].includes(error.code)) throw error;
     }
   }
-  if (await missingRight(["conclave:DescribeRotation", ARN])) {
-    const { HolderCount } = await secrets("DescribeSecret", { SecretId: ARN, ListHolders: true });
-    return { Status: "unchanged", hasUncheckedHolders: HolderCount > 0 };
-  }
-  const rotation = await conclave("DescribeRotation", { SecretId: ARN, ListDependants: true, ...members });
-  return { ...rotation, Status: "unchanged", Login: undefined, UnreadableCopies: rotation.CopyCount };
+  const described = await secrets("DescribeSecret", { SecretId: ARN, ListDependants: true, ...members });
+  return { ...described, Status: "unchanged", UnreadableCopies: described.CopyCount };
 }
 
 /** @type {(plan: Plan | undefined, advice: string) => void} */

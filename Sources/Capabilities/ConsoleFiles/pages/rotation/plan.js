@@ -34,7 +34,6 @@ import { secretField } from "./secret-field.js";
  * @property {number} [BlockingHolderCount] How many processes the next rotation would lock out.
  * @property {boolean} [HoldersMoving] Whether all of those are restarting.
  * @property {boolean} [HoldersComplete]
- * @property {boolean} [hasUncheckedHolders] Set by the console, if the caller may not see which login they hold.
  * @property {string} [Ends] The login that the next rotation ends: "current" or "previous".
  * @property {string[]} [Notes]
  * @property {{ Kind: string, Variables: Record<string, string> }} [Function]
@@ -82,7 +81,7 @@ export const isSamePlan = (one, other) => Boolean(one && other && essence(one) =
 const endsCopies = (plan) => Boolean(plan?.Copies?.length || plan?.UnreadableCopies);
 
 /** @param {Plan} [plan] */
-const hasUnknownHolders = (plan) => plan?.hasUncheckedHolders || plan?.HoldersComplete === false;
+const hasUnknownHolders = (plan) => plan?.HoldersComplete === false;
 
 /** @param {Plan} plan */
 function blockers({ Holders = [], BlockingHolderCount }) {
@@ -162,9 +161,7 @@ function holdersNotice(plan) {
     return notice("warn", "A rotation now would lock out these programs.", lineList(blockers(plan)), advice);
   }
   if (hasUnknownHolders(plan)) {
-    const cause = plan.hasUncheckedHolders
-      ? "Programs hold the secret. To see which login they have, you need the right conclave:DescribeRotation."
-      : "A node has just restarted or does not answer, so not all holders are known. Try again in a minute.";
+    const cause = "A node has just restarted or does not answer, so not all holders are known. Try again in a minute.";
     return notice("warn", "A rotation now could lock out programs.", h("p", cause));
   }
   const names = holderNames(Holders, HolderCount);
