@@ -23,6 +23,7 @@ from support.findings import findings_with_code, warnings
 from support.fleet import SECONDS, Django, Example, Worker, running
 from support.functions import command, rotation
 from support.grants import Person, put_grant
+from support.keys import SHORT
 from support.marks import LONG
 from support.node import executable
 from support.runner import running_runner
@@ -50,7 +51,7 @@ class Shop:
         stack.callback(brokers.end)
         broker = f"redis://root:{quote(brokers.root, safe='')}@{brokers.start(tls=False).address}"
 
-        self.cluster = Cluster(folder, options=AUDITED)
+        self.cluster = Cluster(folder, options=[*AUDITED, *SHORT])
         stack.callback(self.cluster.end)
         self.node = self.cluster.start().leader_and_others()[1][0]
         enable(self.node, provider)

@@ -89,7 +89,7 @@ class Copy(ABC):
 class Server(Copy):
     def use_until(self, done: threading.Event) -> None:
         """A request that meets a restart has no response, and is not recorded."""
-        while not done.wait(0.3):
+        while not done.wait(1):
             connection = HTTPConnection("127.0.0.1", self.port, timeout=SECONDS)
             with closing(connection), suppress(ConnectionError, HTTPException):
                 connection.request("GET", "/")
