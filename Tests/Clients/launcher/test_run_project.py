@@ -57,7 +57,7 @@ def test_import_writes_the_file_only_on_request(node, file, name):
     variables, log = program_variables(node)
     assert (variables["A"], log) == ("dev", f"conclave run: using the environment dev of {file}: dev/{name}\n")
     assert program_variables(node, "--environment", "prod")[0]["A"] == "prod"
-    assert "prod (line 4), dev (line 6)" in startup_error(node, "--environment", "staging")
+    assert "prod (line 3), dev (line 5)" in startup_error(node, "--environment", "staging")
 
 
 def test_empty_values_reach_the_program_and_own_variables_win(node, file, name):
