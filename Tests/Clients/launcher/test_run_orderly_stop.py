@@ -172,9 +172,11 @@ def test_worker_outlasts_the_default_grace_period_but_not_a_server_or_a_given_pe
         apps = [worker, server, limited]
         for app in apps:
             app.wait_for("started")
+        # Like a worker with threads, it now has no child process.
+        os.kill(pool_pids(worker)[1], signal.SIGKILL)
         sm.put_secret_value(SecretId=name, SecretString="2")
         wait_for(lambda: "finish its jobs" in worker.log, 60, "the end of the grace period", every=0.5)
-        assert finish(worker)[:3] == ["started", "SIGTERM", "job running"]
+        assert finish(worker)[:3] == ["started", "SIGTERM", "job lost"]
         for app in apps:
             app.wait_for("started", count=2)
             os.kill(pool_pids(app)[1], signal.SIGKILL)

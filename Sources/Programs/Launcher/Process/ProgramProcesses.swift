@@ -48,11 +48,9 @@ struct ProgramProcesses {
     /// Whether clients may be waiting for the program.
     var isServer: Bool { !Descendant.tcpListeners.isDisjoint(with: all.flatMap(\.openFiles)) }
 
-    /// Whether a process that handles SIGTERM still has children, as a worker with running jobs does.
-    var isWaitingForChildren: Bool {
-        let processes = all.filter { $0.state != "Z" }
-        let parents = Set(processes.map(\.parent))
-        return processes.contains { parents.contains($0.pid) && !$0.isWrapper && $0.handles(SIGTERM) }
+    /// Whether a process that handles SIGTERM is still running, as a worker does until its jobs are done.
+    var isStoppingInOrder: Bool {
+        all.contains { $0.state != "Z" && !$0.isWrapper && $0.handles(SIGTERM) && !$0.ignores(SIGTERM) }
     }
 
     mutating func forgetStopRequests() { stopRequests = [:] }

@@ -14,7 +14,7 @@ final class Supervisor: Sendable {
         var stopSignal: CInt
         /// How long the program's processes have before they get SIGKILL.
         var gracePeriod: Duration
-        /// How long they have instead while a worker waits for its children's jobs.
+        /// How long they have instead while a worker finishes its jobs.
         var workerGracePeriod: Duration
         /// Whether descendants are signalled only after their parents have exited.
         var signalsMainOnly: Bool

@@ -187,7 +187,7 @@ struct SupervisorState {
     /// - Returns: How the main process exited, once all have exited.
     private mutating func continueShutdown() -> ProcessExit? {
         guard var shutdown else { return nil }
-        if shutdown.mayFinishJobs, processes.isWaitingForChildren { shutdown.graceStart = .now }
+        if shutdown.mayFinishJobs, processes.isStoppingInOrder { shutdown.graceStart = .now }
         let deadline = min(shutdown.graceStart + settings.gracePeriod, shutdown.start + settings.workerGracePeriod)
         guard deadline > .now else { return processes.killAll() ? shutdown.termination : nil }
         if !shutdown.isExtended, shutdown.start + settings.gracePeriod + .seconds(1) < .now {
