@@ -91,7 +91,9 @@ struct SecretVariables: Sendable {
 
     /// Notes for an inner `conclave run` what this one has chosen and set.
     mutating func addMarkers() throws(ClientFailure) {
-        let marker = outerRun.marker(adding: values.filter { winners[$0.key] != nil }, loginARNs: loginARNs)
+        let marker = outerRun.marker(
+            for: values.filter { winners[$0.key] != nil },
+            outerNames: outerNames.subtracting(obsoleteInheritedNames).subtracting(values.keys), loginARNs: loginARNs)
         values[EnvironmentVariables.runSecrets] = marker
         maskedValues[EnvironmentVariables.runSecrets] = [NamedValue(marker, names: [], isCredential: true)]
         guard let environment = rules.environment else { return }
@@ -184,12 +186,22 @@ struct SecretVariables: Sendable {
             return false
         }
         winners[variable] = entry
-        if entry.kind == .explicit || rules.overridesInherited || !inheritedNames.contains(variable) {
+        if entry.kind == .explicit || rules.overridesInherited || !inheritedNames.contains(variable)
+            || entry.kind == .loginMember && isDesktopUserName(variable)
+        {
             try set(variable, to: entry)
         } else if isInEffect((variable, entry)) {
             maskedValues[variable] = entry.maskedValues(as: variable)
         }
         return true
+    }
+
+    /// Desktop sessions and sudo export `USERNAME`, so it was not set for the program, unless a password was too.
+    private func isDesktopUserName(_ variable: String) -> Bool {
+        variable == "USERNAME" && !inheritedNames.contains("PASSWORD")
+            && ["USER", "LOGNAME"].compactMap(EnvironmentVariables.text).contains {
+                $0 == EnvironmentVariables.text(variable)
+            }
     }
 
     private mutating func warn(ofProtected variable: String, _ entry: Entry) {
