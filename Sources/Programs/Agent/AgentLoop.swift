@@ -37,6 +37,7 @@ struct AgentLoop: Sendable {
     private var contents: [OutputFile: SecretBytes] = [:]
     private var reloadSchedule = RetrySchedule(nextRunAt: .now)
     private var hasReloadFailed = false
+    private var isWatchSlow = false
 
     /// - Parameter fileUpdater: The updater that the previous run returned.
     init(
@@ -84,7 +85,9 @@ struct AgentLoop: Sendable {
                     // the start of the watch.
                     await inbox.wait(until: min(renewalSchedule.nextRunAt, .now + Self.sleepMax))
                 }
-                await refresh(dueFiles(after: inbox.take()))
+                let changes = inbox.take()
+                isWatchSlow = changes.isWatchSlow ?? isWatchSlow
+                await refresh(dueFiles(after: changes))
             }
             // Report first, since the reload command may wait for a unit that systemd starts after the agent.
             if !Task.isCancelled { reportToSystemd() }
@@ -111,8 +114,9 @@ struct AgentLoop: Sendable {
     }
 
     private func updateHold() {
+        let noticesAtOnce = !isWatchSlow || refreshInterval <= Holder.promptDelayMax
         holds.holder.setFollowsAtOnce(
-            agentSettings.reload.isConfigured && !hasReloadFailed && failedFiles.isEmpty)
+            noticesAtOnce && agentSettings.reload.isConfigured && !hasReloadFailed && failedFiles.isEmpty)
         holds.update(paths: Set(agentSettings.files.map(\.file.path)), needsReload: fileUpdater.needsReload)
     }
 

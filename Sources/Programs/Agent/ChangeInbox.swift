@@ -7,6 +7,8 @@ final class ChangeInbox: Sendable {
         /// Any secret may have changed.
         var affectsAll = false
         var names: Set<String> = []
+        /// Nil unless the watcher has reported.
+        var isWatchSlow: Bool?
 
         /// Matches by substring, since an ARN contains its secret's name. A false match costs one unnecessary read.
         func affects(_ file: ManagedFile) -> Bool {
@@ -20,11 +22,12 @@ final class ChangeInbox: Sendable {
     /// Collects the watcher's events until the task is cancelled.
     func fill(from watcher: SecretWatcher) async {
         var watcher = watcher
-        while let event = await watcher.next() { add(event) }
+        while let event = await watcher.next() { add(event, isWatchSlow: watcher.isSlow) }
     }
 
-    func add(_ event: SecretWatcher.Event) {
+    func add(_ event: SecretWatcher.Event, isWatchSlow: Bool = false) {
         pending.withLock { pendingChanges in
+            pendingChanges.isWatchSlow = isWatchSlow
             switch event {
             case .readAgain: pendingChanges.affectsAll = true
             case .changed(let changes): pendingChanges.names.formUnion(changes.map(\.name))

@@ -27,9 +27,6 @@ package struct RunCommand: AsyncParsableCommand {
     /// The status that env(1) and `docker run` use to distinguish their own failures from the program's.
     static let failureStatus: CInt = 125
 
-    /// The longest restart delay with which the program counts as following a rotation at once.
-    private static let promptDelaySecondsMax = 10
-
     @OptionGroup var secrets: SelectionOptions
 
     @Flag(
@@ -150,7 +147,7 @@ package struct RunCommand: AsyncParsableCommand {
         let program = UserProgram(program, hiding: connection.hiddenNames)
         let holderClient = Holder.client(client.settings)
         let holder = Holder(client: holderClient, program: program.commandLine[0])
-        let followsAtOnce = restart && jitter == .zero && restartDelay <= .seconds(Self.promptDelaySecondsMax)
+        let followsAtOnce = restart && jitter == .zero && restartDelay <= Holder.promptDelayMax
         holder.setFollowsAtOnce(followsAtOnce)
         settings.onUse = { holder.hold($0.logins.versions.union($1.logins.versions)) }
         settings.onExit = holder.release

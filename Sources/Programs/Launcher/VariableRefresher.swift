@@ -20,28 +20,28 @@ struct VariableRefresher {
 
     /// Runs until the task is cancelled.
     ///
-    /// - Parameter onRefresh: Is told whether each refresh has succeeded.
+    /// - Parameter onRefresh: Is told whether each refresh has succeeded, and the next change would be noticed at once.
     mutating func run(following watcher: SecretWatcher, onRefresh: (Bool) -> Void) async {
         let (refreshRequests, refreshContinuation) = AsyncStream.makeStream(
-            of: Void.self, bufferingPolicy: .bufferingNewest(1))
+            of: Bool.self, bufferingPolicy: .bufferingNewest(1))
         let deletions = fetcher.deletions
         async let watchTask: Void = {
             var watcher = watcher
             while let event = await watcher.next() {
                 if case .changed(let changes) = event { deletions.record(changes) }
-                refreshContinuation.yield()
+                refreshContinuation.yield(watcher.isSlow)
             }
         }()
         var schedule = RetrySchedule(nextRunAt: .now)
         var retryTask: Task<Void, any Error>?
-        for await _ in refreshRequests {
+        for await isSlow in refreshRequests {
             retryTask?.cancel()
             do throws(ClientFailure) {
                 apply(try await fetchWhenWritesPause())
                 if retryTask != nil { logger.notice("the secrets can be fetched again") }
                 schedule = RetrySchedule(nextRunAt: .now)
                 retryTask = nil
-                onRefresh(true)
+                onRefresh(!isSlow)
             } catch {
                 onRefresh(false)
                 logger.warning(
@@ -50,7 +50,7 @@ struct VariableRefresher {
                 schedule.recordFailure(at: .now, jitter: .random(in: 0...1))
                 retryTask = Task { [due = schedule.nextRunAt] in
                     try await Task.sleep(until: due)
-                    refreshContinuation.yield()
+                    refreshContinuation.yield(isSlow)
                 }
             }
         }

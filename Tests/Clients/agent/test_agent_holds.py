@@ -51,6 +51,13 @@ def test_old_login_is_held_until_the_reload_succeeds(start_agent, pod, fake_clus
 
 
 @LONG
+def test_agent_that_polls_rarely_does_not_follow_at_once(start_agent, pod, fake_cluster, tmp_path):
+    start_agent(pod, f"--secret=x={tmp_path}/db_password", "--reload-command=true")
+    wait_for_renewals(fake_cluster)
+    wait_for_hold(fake_cluster, "x v", follows=False)
+
+
+@LONG
 def test_agent_without_a_login_states_no_hold(start_agent, pod, fake_cluster, tmp_path):
     start_agent(pod, "--refresh-seconds=1", f"--secret=x={tmp_path}/x")
     wait_for_polls(fake_cluster, 1)

@@ -69,6 +69,9 @@ def test_every_shape_of_a_login_is_held_and_nothing_else(
         "celery": "db+postgresql://app:pl41n@db/jobs",
         "cache": "rediss://:pl41n@cache",
         "login": json.dumps({"engine": "postgres", "host": "db", "username": "app", "password": "pl41n-login"}),
+        "mail": json.dumps({"engine": "mysql", "host": "db", "username": "app", "password": "pl41n-mailbox"}),
+        "a/VALKEY_PASSWORD": "pl41n-valkey",
+        "a/lobby/password": "pl41n-lobby",
         "environment": json.dumps({"DEBUG": "0", "SHOP_PASSWORD": "pl41n-environment"}),
         **{
             name: f"pl41n-{name}"
@@ -87,6 +90,7 @@ def test_every_shape_of_a_login_is_held_and_nothing_else(
         "a/SMTP_PASSWORD": "pl41n-smtp",
         "a/EMAIL_HOST_PASSWORD": "pl41n-email",
         "a/SANDBOX_SECRET": "pl41n-sandbox",
+        "a/CACHE_BYPASS": "pl41n-bypass",
         "a/DB_HOST": "db.example.com",
         "a/REDIS_URL": "redis://cache:6379/0",
         "a/REDIS_PASSWORD": "null",
@@ -230,11 +234,13 @@ def test_old_login_is_held_until_the_old_program_has_exited(
     "options",
     [
         [*LOGIN, "--mask"],
-        [*LOGIN, "--restart", "--restart-jitter", "1h"],
-        [*LOGIN, "--restart", "--restart-delay-seconds", 60],
-        ["--env", "DATABASE_URL=db::AWSPREVIOUS:", "--restart"],
+        [*LOGIN, *RESTART, "--restart-jitter", "1h"],
+        [*LOGIN, "--restart", "--refresh-seconds", 1, "--restart-delay-seconds", 60],
+        ["--env", "DATABASE_URL=db::AWSPREVIOUS:", "--restart", "--refresh-seconds", 1],
+        # This cluster pushes no changes.
+        [*LOGIN, "--restart"],
     ],
-    ids=["mask", "jitter", "delay", "pinned"],
+    ids=["mask", "jitter", "delay", "pinned", "polling"],
 )
 def test_program_that_follows_late_or_never_says_so(launch: Launch, fake_cluster: FakeCluster, options: list) -> None:
     fake_cluster.values["db", "AWSPREVIOUS"] = {"SecretString": URL}

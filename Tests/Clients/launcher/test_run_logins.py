@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 
 import pytest
 
 from support.app_tokens import create_token
 from support.functions import register
+from support.grants import call
 from support.identities import document
 from support.launched import IDLE, program_variables, run, run_script, startup_error, store
 from support.marks import LONG
 from support.node import executable, new_value, plain_environment
 from support.operator import conclave, refusal
 from support.owned_logins import OwnedLogin
+from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("launcher", "rotation")
 
@@ -70,6 +73,17 @@ def test_outdated_url_keeps_its_database_and_a_token_suffices(node):
 
 
 @LONG
+def test_updated_copy_with_another_database_is_held(node, tmp_path):
+    login = OwnedLogin(node, "url")
+    inherited = ["env", "DB=" + login.text().replace("/shop", "/test")]
+    alternate(login)
+    with run_script(node, tmp_path, "--prefix", login.folder, script=IDLE, through=inherited):
+        wait_for(
+            lambda: call(node, None, "GetSecretUsage", secret=login.name)["secrets"][0].get("holders"), 20, "the hold"
+        )
+
+
+@LONG
 def test_restart_follows_an_inherited_login_that_was_current(node, tmp_path):
     login = OwnedLogin(node, "members")
     options = ["--secret", login.name, "--restart", "--restart-delay-seconds=0"]
@@ -122,6 +136,20 @@ def test_password_does_not_reach_the_program_with_another_user(node, sm):
     for own in ({"USERNAME": "app"}, {"PASSWORD": "mine"}, {"USERNAME": "other", "PASSWORD": "mine"}):
         got, log = program_variables(node, "--secret", login, **own)
         assert own.items() <= got.items() and log == ""
+
+    desktop = {"USER": "ann", "USERNAME": "ann"}
+    assert program_variables(node, "--secret", login, **desktop)[0]["USERNAME"] == "app"
+    assert program_variables(node, "--secret", login, **desktop, PASSWORD="mine")[0]["USERNAME"] == "ann"
+
+
+def test_digests_for_inner_runs_reveal_no_password(node, sm):
+    def digests(*words):
+        return set(run(node, *words, "--", "printenv", "CONCLAVE_RUN_SECRETS").stdout.decode().strip().split(","))
+
+    outer, inner = (["--keep-credentials", f"--env=PIN={store(sm, pin)}"] for pin in ("1234", "5678"))
+    (digest,) = digests(*outer)
+    assert len(digest) == 12 and not hashlib.sha256(b"PIN=1234").hexdigest().startswith(digest)
+    assert digests(*outer, "--", executable(), "run", *inner) == digests(*inner) != {digest}
 
 
 def test_inner_run_replaces_the_outer_variables_and_their_login(node, sm, name):

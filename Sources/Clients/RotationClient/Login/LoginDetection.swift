@@ -9,15 +9,22 @@ package enum LoginDetection {
     /// How the part of a name before `PASSWORD` ends if no database can be meant.
     private static let otherServices = """
         smtp mail mailer emailhost imap ldap ldapbind ftp ssh amqp rabbitmq mqtt kafka sasl registry docker basicauth \
-        key keystore truststore cert pfx by
+        key keystore truststore cert pfx
         """.split(separator: " ")
 
     /// - Parameter name: The name of a secret, parameter, variable or file. A member follows its secret after a slash.
     package static func mayBeLogin(_ value: SecretBytes, named name: String) -> Bool {
         guard let members = NamedValues(membersOf: value) else { return isLoginText(value.trimmed, named: name) }
+        if namesEngine(value) { return true }
         return members.names.contains { member in
             members[member].map { isLoginText($0.trimmed, named: "\(name)/\(member)") } == true
         }
+    }
+
+    /// Whether the value is a JSON login with a database's engine. That counts more than a name like `mail`.
+    package static func namesEngine(_ value: SecretBytes) -> Bool {
+        guard let members = NamedValues(membersOf: value), members["password"] != nil else { return false }
+        return members["engine"].flatMap { LoginEngine(mentionedIn: $0.unwipedString) } != nil
     }
 
     /// Whether `part` stands where a template's result has a database's password.
@@ -41,7 +48,8 @@ package enum LoginDetection {
         // Laravel writes `null` for no password.
         guard text.count > 0, !text.hasSameBytes(as: SecretBytes(utf8: "null")) else { return false }
         if let service = LoginSources.prefix(ofPassword: name.filter { $0 != "/" }) {
-            return !otherServices.contains { service.hasSuffix($0) }
+            guard !name.lowercased().hasSuffix("bypass") else { return false }
+            return service.hasSuffix("valkey") || !otherServices.contains { service.hasSuffix($0) }
         }
         // Names like `DB_PASSWORD_RO`, `REDIS_AUTH` and `orders-db`.
         return Array((name.split(separator: "/").last ?? "").utf8).withUnsafeBytes { leaf in

@@ -26,6 +26,7 @@ extension FetchedVersion {
             return true
         }
         return LoginDetection.mayBeLogin(part, named: name + (member.map { "/" + $0 } ?? ""))
+            || member == "password" && LoginDetection.namesEngine(value.bytes)
     }
 }
 

@@ -9,6 +9,8 @@ internal import Synchronization
 ///
 /// It makes no call while it holds nothing. It reports no failure, since the program runs just as well without a hold.
 package final class Holder: Sendable {
+    /// The longest delay with which a program counts as following a rotation at once.
+    package static let promptDelayMax = Duration.seconds(10)
     private static let service = "secretsmanager"
     /// How long the end of a process waits for its release.
     private static let releaseTimeout = Duration.milliseconds(500)

@@ -30,6 +30,9 @@ package struct SecretWatcher: Sendable {
         self.client.rights = "unknown"
     }
 
+    /// Whether the cluster refuses to push changes, so that one may go unnoticed for more than a few seconds.
+    package var isSlow: Bool { lastFailure?.isOutage == false && pollInterval > Holder.promptDelayMax }
+
     /// Waits for the next event. No event is repeated: a caller whose read fails retries that read itself.
     ///
     /// - Returns: Nil when the task is cancelled.

@@ -74,7 +74,7 @@ struct VariableFetcher: Sendable {
         versions = try await client.read(listed, adding: versions)
         var variables = try await makeVariables(from: versions, listings: listings, replacing: current)
         variables.warnings += warnings
-        variables.logins = HeldLogins(of: selection, listed: listed, in: versions, earlier: current?.logins) {
+        variables.logins = HeldLogins(of: variables, in: versions, earlier: current?.logins) {
             program.values(with: variables)
         }
         return variables

@@ -47,8 +47,10 @@ package enum DetachedHolder {
         ])
         // Any other variable may belong to the connection, or to a `credential_process`.
         let inherited = EnvironmentVariables.entries { name in
-            name.hasPrefix("AWS_") || name.hasPrefix(EnvironmentVariables.prefix) || VariableName.isProtected(name)
-                || variables.values[name] == nil
+            guard name != EnvironmentVariables.runSecrets else { return false }
+            return name.hasPrefix("AWS_") || name.hasPrefix(EnvironmentVariables.prefix)
+                || VariableName.isProtected(name)
+                || variables.winners[name] == nil && !variables.outerNames.contains(name)
                     && EnvironmentVariables.secret(name).map(variables.logins.contains) != true
         }
         let path = (try? ChildProcess.executablePath()) ?? CommandLine.arguments[0]

@@ -15,31 +15,24 @@ struct HeldLogins: Sendable {
 }
 
 extension HeldLogins {
-    /// - Parameter listed: The contents of the selection's folders and parameter paths.
-    /// - Parameter environment: Returns all values that the program gets.
     /// - Parameter earlier: Those of the last fetch. An inherited value stays held when the secret changes.
+    /// - Parameter environment: Returns all values that the program gets.
     init(
-        of selection: SecretSelection, listed: [ValueReference], in fetched: FetchedVersions, earlier: HeldLogins?,
+        of variables: SecretVariables, in fetched: FetchedVersions, earlier: HeldLogins?,
         environment: () -> [SecretBytes]
     ) {
-        func add(_ value: SecretBytes?, as name: String, from references: [ValueReference]) {
-            guard let value, case let versions = fetched.logins(in: value, named: name, from: references),
-                !versions.isEmpty
-            else { return }
-            entries.append((value, versions))
-        }
-        for assignment in selection.explicitAssignments {
-            add(try? fetched.value(of: assignment.reference), as: assignment.variable, from: [assignment.reference])
-        }
-        for variable in selection.projectVariables {
-            add(try? variable.template.render(fetched), as: variable.name, from: variable.template.references)
-        }
-        for reference in listed { add(try? fetched.value(of: reference), as: reference.source.id, from: [reference]) }
-        for case .members(let secret) in selection.groups {
-            guard let version = try? fetched.version(of: secret) else { continue }
-            for member in (try? version.members()) ?? [] where version.hasLogin(member.value, in: member.name) {
-                entries.append((member.value, [HeldVersion(version, from: secret)]))
+        for (name, entry) in variables.offers {
+            guard let reference = entry.references.first else { continue }
+            var versions: Set<HeldVersion> = []
+            if [.member, .loginMember].contains(entry.kind) {
+                if let version = try? fetched.version(of: reference), version.hasLogin(entry.value, in: entry.name) {
+                    versions = [HeldVersion(version, from: reference)]
+                }
+            } else {
+                versions = fetched.logins(
+                    in: entry.value, named: entry.listedSource?.id ?? name, from: entry.references)
             }
+            if !versions.isEmpty { entries.append((entry.value, versions)) }
         }
         entries += earlier?.entries.filter { !contains($0.value) } ?? []
         guard !entries.isEmpty, case let values = environment() else { return }
