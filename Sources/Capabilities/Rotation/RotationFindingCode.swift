@@ -57,8 +57,8 @@ package enum RotationFindingCode: String, FindingCode {
                     an offboarding or an approved access. Until then, that login works.
                     """,
                 fix: """
-                    `conclave secret rotate SECRET --end-previous` names what the rotation waits for, and with `--force` \
-                    ends the login now. If you have ended it by hand, run `conclave rotation abandon SECRET`.
+                    `conclave secret rotate SECRET --end-previous --resume` names what the rotation waits for, and with \
+                    `--force` ends the login now. If you have ended it by hand, run `conclave rotation abandon SECRET`.
                     """)
         case .rotationFailing:
             FindingEntry(

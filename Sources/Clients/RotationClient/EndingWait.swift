@@ -41,6 +41,10 @@ package struct EndingWait {
         guard .now < deadline else { return false }
         if obstacles != shown, !obstacles.phrases.isEmpty {
             FileHandles.printToStandardError("The next rotation of \(secret) waits for:\(Self.list(obstacles))")
+            if shown.phrases.isEmpty {
+                FileHandles.printToStandardError(
+                    "If one of these is not your application, revoke its key. \(Self.forcing(secret))")
+            }
         }
         shown = obstacles
         return true
@@ -53,8 +57,12 @@ package struct EndingWait {
             return "The cluster goes on, and 'conclave rotation show \(name)\(suffix)' shows its state."
         }
         return "The cluster ends it by itself once it no longer waits for:\(list(obstacles))\n"
-            + "Restart those programs, and remove those copies. To end the login now and lock them out, run "
-            + "'conclave secret rotate \(name) --end-previous --force\(suffix)'."
+            + forcing(secret)
+    }
+
+    private static func forcing(_ secret: String) -> String {
+        "To end the login now and lock them out, run 'conclave secret rotate \(secret.asShellWord) "
+            + "--end-previous --force --resume\(ConnectionFlags().suffix)'."
     }
 
     private static func list(_ obstacles: RotationObstacles) -> String {

@@ -21,6 +21,11 @@ struct SecretMetadata {
         return json["PrimaryRegion"]?.text ?? region != region || json["CrossAccountPrimary"] != nil
     }
 
+    var currentVersion: String? {
+        guard let labels = json["VersionIdsToStages"], case .object(let versions) = labels else { return nil }
+        return versions.map(\.name).first { labels.list($0).contains { $0.text == VersionPlan.currentLabel } }
+    }
+
     /// The version of an unfinished rotation. Finished ones may leave AWSPENDING on a version that was current.
     var pendingVersion: String? {
         guard let labels = json["VersionIdsToStages"], case .object(let versions) = labels else { return nil }

@@ -10,7 +10,7 @@ import Testing
 
 /// The rotations that the cluster owes after `EndPrevious`.
 struct LoginEndingTests: LoginScenario {
-    enum Interruption: CaseIterable { case repeated, terraform, turnedOffAndOn, deletedAndRestored }
+    enum Interruption: CaseIterable { case resumed, terraform, turnedOffAndOn, deletedAndRestored }
 
     private static let alternating = "conclave.postgresql-alternating-users"
 
@@ -64,7 +64,7 @@ struct LoginEndingTests: LoginScenario {
         try request()
         try rotate(atMost: 1)
         switch interruption {
-        case .repeated: try request()
+        case .resumed: try request(.ended)
         case .terraform: try apply(.rotate(function: Self.function, RotationRules(days: 30), .later(copy: nil)))
         case .turnedOffAndOn:
             try apply(.cancel)
@@ -77,12 +77,13 @@ struct LoginEndingTests: LoginScenario {
         #expect(try rotate() == 1 && stage == .ended)
     }
 
-    @Test func `a second leaver who knows the new login adds a rotation`() throws {
+    @Test(arguments: [LoginEnding.Stage.current, nil])
+    func `a second leaver or leak adds a rotation for the new login`(second: LoginEnding.Stage?) throws {
         try request(.current)
         try rotate(atMost: 1)
         try request(.previous)
         #expect(try stage == .previous)
-        try request(.current)
+        try request(second)
         #expect(try rotate() == 2)
     }
 
@@ -98,6 +99,20 @@ struct LoginEndingTests: LoginScenario {
         try rotate(atMost: 1)
         _ = try fixture.move("s", "AWSCURRENT", from: try report().rotation.currentVersion?.rawValue, to: "first")
         #expect(try stage == .current)
+    }
+
+    @Test func `a write starts over, since it may have the old login`() throws {
+        try request()
+        try rotate(atMost: 1)
+        _ = try fixture.put("s", "the old login")
+        #expect(try stage == .current)
+    }
+
+    @Test func `resuming a request that has succeeded ends no further login`() throws {
+        try request()
+        try rotate()
+        try request(.ended)
+        #expect(try rotate() == 0 && stage == .ended)
     }
 
     @Test func `abandoning delays the next rotation, and then gives the request up`() throws {

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import shlex
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from subprocess import CompletedProcess
 
 import pytest
@@ -69,8 +70,13 @@ def until_holder_is_named(run: Callable[[], CompletedProcess]) -> CompletedProce
     return wait_for(attempt, 90, "the wait for the holder", every=0.1)
 
 
+def leave_waiting(login: RotatedLogin) -> CompletedProcess:
+    assert end_previous(login, "--timeout-seconds", "1").returncode == 1
+    return until_holder_is_named(lambda: end_previous(login, "--resume", "--timeout-seconds", "2"))
+
+
 def forcing_advice(text: str) -> list[str]:
-    (advice,) = [part for part in text.split("'") if part.endswith("--end-previous --force")]
+    (advice,) = {part for part in text.split("'") if "--end-previous --force" in part}
     return shlex.split(advice)[1:]
 
 
@@ -101,18 +107,48 @@ def test_holder_keeps_the_leaked_login_alive(node, database, way_out):
     login = set_up(node, database)
     leaked = login.read()
     with hold(login).renewed() as holder:
-        for _ in range(2):
-            done = until_holder_is_named(lambda: end_previous(login, "--timeout-seconds", "2"))
+        done = leave_waiting(login)
         assert database.accepts(leaked) and rotation_count(node, login.name) == 2
-        second = login.read()
+        second, advice = login.read(), forcing_advice(done.stderr)
         if way_out == "force":
-            done = command(node, *forcing_advice(done.stderr))
+            done = command(node, *advice)
             assert done.returncode == 0 and "gunicorn on web-1" in done.stderr, done
         else:
             login.wait_for_finding("old-login-works")
             holder.versions = hold(login).versions
             wait_until_ended(login)
+    # Advice that is followed too late ends no further login.
+    done = command(node, *advice)
+    assert done.returncode == 0 and "already rotated" in done.stdout, done
     assert not database.accepts(leaked) and database.accepts(second) and rotation_count(node, login.name) == 3
+
+
+@pytest.mark.parametrize("event", ["second leak", "old value is written again"])
+def test_no_success_while_a_leaked_login_works(node, database, event):
+    login = set_up(node, database)
+    first, value = login.read(), login.value_of(login.name)
+    with hold(login).renewed() as holder:
+        leave_waiting(login)
+        second = login.read()
+        if event != "second leak":
+            login.client.put_secret_value(SecretId=login.name, SecretString=value)
+        holder.versions = holder.versions + hold(login).versions
+        done = end_previous(login, "--force", *([] if event == "second leak" else ["--resume"]))
+    assert done.returncode == 0 and not database.accepts(first) and not database.accepts(second), done
+
+
+@pytest.mark.parametrize("place", ["laptop", "node"])
+def test_offboarding_fails_if_the_rotation_is_turned_off_meanwhile(node, provider, database, place):
+    login, team = set_up(node, database, "single"), new_name("team")
+    put_grant(node, Team=team, Pattern=login.name)
+    person = Person(node, provider, team)
+    person.read(login.name)
+    with hold(login).renewed(), ThreadPoolExecutor(1) as pool:
+        offboarding = pool.submit(offboard, node, person.email, "--rotate", place=place)
+        wait_for(lambda: "EndPrevious" in rotation(node, login.name), 60, "the request", every=0.2)
+        login.client.cancel_rotate_secret(SecretId=login.name)
+        done = offboarding.result()
+    assert done.returncode == 1 and "still works" in done.stderr and "Rotated:" not in done.stdout, done
 
 
 def test_first_rotation_waits_too_and_copies_are_named(node, database):

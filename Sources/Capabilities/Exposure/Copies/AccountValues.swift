@@ -184,7 +184,6 @@ struct AccountValues: Sendable {
         }
         if let ending = rotating.owedEnding {
             search.use.purpose = ending.isForced ? .forced : .endingLogin(ignoredCopies: leaversCopies)
-            search.use.owesOnlyPrevious = ending.oldLogin == .previous
         }
         if !logins.searches.isEmpty {
             let listed = Set(search.use.copies.map(\.description))

@@ -146,10 +146,15 @@ package struct OffboardCommand: AsyncParsableCommand {
             }
             report.exposure = try await transport.exposure(of: report.access)
         }
-        for value in report.exposure?.values ?? []
-        where value.state == .previousLogin && report.rotated.contains(value.arn) && !failedARNs.contains(value.arn) {
+        // The wait also ends if somebody turns the rotation off, or gives it up.
+        for value in (report.exposure?.values ?? []) + (report.exposure?.possibleValues ?? [])
+        where [.current, .previousLogin].contains(value.state) && report.rotated.contains(value.arn)
+            && !failedARNs.contains(value.arn)
+        {
+            if value.state == .current { report.rotatedNames.removeAll { $0 == value.name } }
             report.failures.append(
-                "The previous login of \(value.name) still works. Change its password in the database.")
+                "The old value of \(value.name) still works, since \(value.notRotatableReason ?? "no rotation has ended it"). "
+                    + "Run this command again once it can rotate, or change the value at its source.")
         }
     }
 

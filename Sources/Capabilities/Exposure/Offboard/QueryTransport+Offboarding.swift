@@ -155,6 +155,7 @@ extension QueryTransport {
                 json.member("SecretId", arn)
                 json.member("ListDependants", true)
             }.successBody()
+            guard !["off", "paused"].contains(status["State"]?.text) else { return (.finished, RotationObstacles()) }
             let isOwed = ["pending", "current", "previous"].contains(status["EndPrevious"]?["OldLogin"]?.text)
             let isFailing = status["Failures"]?.integer(in: 1...Int.max) != nil
             let isRunning = isOwed || status["VersionId"] != nil

@@ -24,11 +24,12 @@ package enum RotateSecret: SecretOperation {
             _ = members.optional("ExternalSecretRotationMetadata", ExternalRotationItem.listShape)
             externalRoleARN = members.optional("ExternalSecretRotationRoleArn", Shapes.roleARN)
             rotatesImmediately = members.optional("RotateImmediately", BooleanShape())
-            let oldLogin = members.optional("OldLogin", StringShape(oneOf: ["current", "previous"]))
+            let oldLogin = members.optional("OldLogin", StringShape(oneOf: ["current", "previous", "owed"]))
             let leavers = members.optional(
                 "Leavers", StringListShape(count: 0...LoginEnding.leaverCountMax, element: StringShape(1...256)))
             let request = LoginEnding.Request(
-                oldLogin: oldLogin.map { $0 == "current" ? .current : .previous }, isForced: members.flag("Force"),
+                oldLogin: oldLogin.map { $0 == "current" ? .current : $0 == "previous" ? .previous : .ended },
+                isForced: members.flag("Force"),
                 leavers: leavers ?? [])
             ending = members.flag("EndPrevious") ? request : nil
         }

@@ -80,7 +80,7 @@ extension LoginUse {
     /// Returns what all rotations of `EndPrevious` would lock out if they did not wait.
     func dependantsOfEnding() -> LoginDependants {
         var result = dependants(for: .endingLogin(ignoredCopies: []))
-        guard ending != .current, !owesOnlyPrevious else { return result }
+        guard ending != .current else { return result }
         var later = self
         later.ending = .current
         let last = later.dependants(for: .endingLogin(ignoredCopies: []))

@@ -19,8 +19,6 @@ package struct LoginUse: Sendable {
     package var readers: [String] = []
     /// Of the rotation that the scheduler starts next.
     package var purpose = LoginDependants.Purpose.schedule
-    /// Whether an open ``LoginEnding`` has only the previous login left to end.
-    package var owesOnlyPrevious = false
     package var hasPreviousLogin = false
     /// The login that the next rotation ends. Nil once a rotation has a pending password, since finishing it may be
     /// what repairs a lockout.

@@ -11,14 +11,14 @@ package struct LoginEnding: Equatable, Sendable {
     }
 
     package struct Request: Equatable, Sendable {
-        /// Nil for every login that works now, or to repeat an open request.
+        /// Nil for every login that works now. `ended` adds no login, and so changes only an open request.
         var oldLogin: Stage?
         var isForced: Bool
         var leavers: [String]
 
         package init(oldLogin: Stage? = nil, isForced: Bool = false, leavers: [String] = []) {
             (self.oldLogin, self.isForced) = (oldLogin, isForced)
-            self.leavers = leavers.suffix(LoginEnding.leaverCountMax)
+            self.leavers = leavers.filter { $0.utf8.count <= leaverBytesMax }.suffix(leaverCountMax)
         }
     }
 
@@ -29,7 +29,7 @@ package struct LoginEnding: Equatable, Sendable {
     fileprivate static let leaverBytesMax = 1_024
 
     package var oldLogin: Stage
-    /// The time of the latest request.
+    /// The time of the latest request that has named a login.
     package var requestedAt: Timestamp
     /// Whether the rotations wait for no dependant.
     package var isForced = false
@@ -45,15 +45,15 @@ extension SecretRotation {
     /// Nil unless a rotation is still owed.
     package var owedEnding: LoginEnding? { settings?.ending.flatMap { $0.isOwed ? $0 : nil } }
 
-    /// Merges the request into an open one, so that repeating it adds no rotation.
+    /// Merges the request into an open one, which then covers the newer of their logins.
     mutating func requestEnding(
         _ request: LoginEnding.Request, hasPendingValue: Bool, isOwnFunction: Bool, at now: Timestamp
     ) {
-        var stage = request.oldLogin ?? owedEnding?.oldLogin ?? .current
-        if stage == .current, hasPendingValue, request.oldLogin != nil || owedEnding == nil { stage = .pending }
+        var stage = request.oldLogin ?? .current
+        if stage == .current, hasPendingValue { stage = .pending }
         var ending = owedEnding ?? LoginEnding(oldLogin: stage, requestedAt: now)
         if stage.rawValue > ending.oldLogin.rawValue { (ending.oldLogin, ending.isForced) = (stage, false) }
-        ending.requestedAt = max(now, ending.requestedAt)
+        if stage != .ended { ending.requestedAt = max(now, ending.requestedAt) }
         if request.isForced { ending.isForced = true }
         if request.oldLogin == nil, isOwnFunction { ending.assumesAlternation = true }
         ending.leavers = (ending.leavers.filter { !request.leavers.contains($0) } + request.leavers).suffix(
@@ -62,9 +62,9 @@ extension SecretRotation {
         endingDueAt = now
     }
 
-    /// Counts a rotation that has succeeded, whoever has started it.
+    /// Counts a rotation that has succeeded, whoever has started it. A label that was moved by hand changes no password.
     mutating func advanceEnding(after run: RotationRun, functionKind: DatabaseFunctionKind?) {
-        guard let ending = owedEnding else { return }
+        guard let ending = owedEnding, run.step == .finishSecret else { return }
         endingDueAt = nil
         // The kind is that of the secret's function, which may have been replaced during the attempt.
         let keepsPrevious =
@@ -78,12 +78,20 @@ extension SecretRotation {
             }
     }
 
-    /// Starts over if a rollback has made a version current that may hold the old login.
-    mutating func restartEnding(ifRolledBackTo version: SecretVersion?) {
-        guard let ending = owedEnding, ending.oldLogin == .previous, let version,
-            version.createdAt <= ending.requestedAt, !isFinishing(with: version.id, at: .v0_14)
-        else { return }
+    /// Starts over unless the function has made the version current. Any other write may have brought the old login
+    /// back, and `apply` cannot compare values.
+    mutating func restartEndingAfterWrite() {
+        guard owedEnding?.oldLogin == .previous else { return }
+        if let run, run.owns(currentVersion, at: .v0_14), run.isAttemptInProgress || run.step == .finishSecret {
+            return
+        }
         settings?.ending?.oldLogin = .current
+    }
+
+    mutating func giveUpEnding() {
+        guard owedEnding != nil else { return }
+        settings?.ending?.oldLogin = .givenUp
+        endingDueAt = nil
     }
 }
 

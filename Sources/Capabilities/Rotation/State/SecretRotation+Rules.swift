@@ -114,7 +114,7 @@ extension SecretRotation {
         let previousVersionID = currentVersion
         currentVersion = record.version(labelled: .current)?.id
         if currentVersion != previousVersionID {
-            restartEnding(ifRolledBackTo: record.version(labelled: .current))
+            restartEndingAfterWrite()
             if login?.isAfterRecovery == true {
                 login?.requestCheck()
             } else if isFinishing(with: currentVersion, at: level) {

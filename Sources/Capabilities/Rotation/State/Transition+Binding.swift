@@ -66,6 +66,8 @@ extension Transition {
     mutating func bind(
         _ rotation: inout SecretRotation, of record: SecretRecord, to login: BoundLogin, by function: String
     ) {
+        // Rotations of another user would leave the old login working.
+        if let user = rotation.settings?.boundLogin?.user, user != login.user { rotation.giveUpEnding() }
         var settings = rotation.settings ?? RotationSettings(function: function, isEnabled: false)
         // A dormant rotation names its former primary's function until RotateSecret or an operator resumes it.
         if rotation.dormancy == nil { settings.function = function }

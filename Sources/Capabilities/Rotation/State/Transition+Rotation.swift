@@ -24,6 +24,8 @@ extension Transition {
         var update = RotationUpdate(record: record, rotation: oldRotation)
         var responseVersion = oldRotation.run.flatMap { $0.isTest ? nil : $0.token }
         switch command {
+        case .rotate(_, _, .ending(let request)) where request.oldLogin == .ended && oldRotation.owedEnding == nil:
+            break
         case .rotate(let function, let rules, let start):
             responseVersion = try applyRotate(&update, by: function, rules, start, in: txn)
         case .test(let function, let copy, let login):
@@ -53,8 +55,7 @@ extension Transition {
             guard oldRotation.run?.phase != .paused else { throw StoreFailure.rotation(.disabled) }
             update.rotation.resume()
         case .abandon where oldRotation.run == nil && record.unfinishedVersion == nil && oldRotation.owedEnding != nil:
-            update.rotation.settings?.ending?.oldLogin = .givenUp
-            update.rotation.endingDueAt = nil
+            update.rotation.giveUpEnding()
         case .abandon:
             guard oldRotation.run != nil || record.unfinishedVersion != nil else {
                 throw StoreFailure.rotation(.notInProgress)

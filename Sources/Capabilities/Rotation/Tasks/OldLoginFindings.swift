@@ -22,7 +22,7 @@ struct OldLoginFindings: Sendable {
                     text:
                         "A login that must end after a leak or an access still works. Its rotation waits \(isPaused ? "for the cluster to be resumed" : group.cause).",
                     advice:
-                        "This names what it waits for, and --force ends it now: conclave secret rotate \(arn) --end-previous",
+                        "This names what it waits for, and --force ends it now: conclave secret rotate \(arn) --end-previous --resume",
                     gracePeriod: .seconds(10))
             }
         }

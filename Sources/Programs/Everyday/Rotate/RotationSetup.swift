@@ -41,6 +41,8 @@ struct RotationSetup {
     private let isForced: Bool
     /// Whether the cluster starts the rotations, and waits for their dependants itself.
     private let endsPrevious: Bool
+    /// Whether the cluster owes only the next rotation, so that later ones lock nothing out.
+    var owesOneRotation = false
     private let format: OutputFormat
     private var secret: SingleSecretClient
 
@@ -136,7 +138,7 @@ struct RotationSetup {
                 json.member("SecretId", metadata.arn)
                 json.member("ListDependants", true)
                 json.member("Force", isForced)
-                json.member("EndPrevious", endsPrevious)
+                json.member("EndPrevious", endsPrevious && !owesOneRotation)
             }.successBody()
         }
     }
@@ -156,7 +158,7 @@ struct RotationSetup {
                     json.member("SecretId", metadata.arn)
                     json.member("FunctionName", ifPresent: function)
                     json.member("Force", isForced)
-                    json.member("EndPrevious", endsPrevious)
+                    json.member("EndPrevious", endsPrevious && !owesOneRotation)
                     json.member("Member", ifPresent: member)
                     options.write(to: &json)
                 }.successBody()

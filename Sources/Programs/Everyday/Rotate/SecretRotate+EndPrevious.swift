@@ -6,25 +6,44 @@ internal import RotationClient
 
 /// `secret rotate --end-previous`: the cluster starts the rotations, and the command only watches them.
 extension SecretRotate {
+    /// How long a node may answer without a request that the cluster has stored.
+    private static let lagMax = Duration.seconds(30)
+
+    /// Returns DescribeRotation's `EndPrevious`. Nil without `--resume`, and for a follower.
+    func requestToResume(of name: String, _ secret: SingleSecretClient) async throws -> JSONValue? {
+        guard resume else { return nil }
+        let status = try await secret.client.callConclave("DescribeRotation", ["SecretId": secret.id])
+        guard status["Owner"] == nil else { return nil }
+        guard let request = status["EndPrevious"], request["OldLogin"]?.text != "givenUp" else {
+            throw CommandFailure("\(name) has no request to resume. To end its logins, leave out --resume.")
+        }
+        return request
+    }
+
     /// Returns the token of the last rotation, and the notes of its steps, once the old login has ended.
     ///
-    /// - Parameter answer: RotateSecret's response.
+    /// - Parameter requestDate: Nil if the node did not know `EndPrevious`.
     func waitForEnd(
-        of name: String, _ answer: JSONValue, _ waiter: RotationWaiter, _ secret: SingleSecretClient,
+        of name: String, since requestDate: JSONValue?, _ waiter: RotationWaiter, _ secret: SingleSecretClient,
         timeoutSeconds: Int?
     ) async throws -> (token: String, notes: String?) {
-        guard let requestedAt = answer["EndPreviousDate"]?.seconds else {
+        guard let requestedAt = requestDate?.seconds else {
             throw CommandFailure(
                 "A node of an older release has started a single rotation instead. Finish the upgrade, and run this "
                     + "command again.")
         }
         var wait = EndingWait(timeoutSeconds: timeoutSeconds)
         let start = ContinuousClock.now
+        var missingSince: ContinuousClock.Instant?
         while true {
             let status = try await rotationStatus(secret)
             // An answer from before the request proves nothing.
             let ending = status?["EndPrevious"].flatMap { $0["RequestDate"]?.seconds ?? 0 >= requestedAt ? $0 : nil }
             let oldLogin = ending?["OldLogin"]?.text
+            missingSince = status != nil && ending == nil ? missingSince ?? .now : nil
+            if let missingSince, .now - missingSince > Self.lagMax {
+                throw CommandFailure("The cluster has lost the request, as in a restore or a promotion. Repeat it.")
+            }
             if let status, ending != nil {
                 let lastToken = status.list("Events").last { $0["Kind"]?.text == "succeeded" }?["VersionId"]?.text
                 if oldLogin == "ended" {

@@ -25,7 +25,8 @@ struct SecretRotate: AsyncParsableCommand {
 
             With alternating users, Valkey or Redis, the previous login works until the next rotation. After a leak, \
             --end-previous rotates, waits until the applications have moved, and rotates again. It does not wait for \
-            people, CI jobs or revoked keys. With --force it waits for nobody.
+            people, CI jobs or revoked keys. With --force it waits for nobody. Each call ends all logins that work at \
+            that time, so add --resume to go on after a timeout or Ctrl-C.
 
             With one user, logins fail until the application has read the new password; --admin avoids that. If a \
             rotation is unfinished, this command retries and finishes that one. The schedule, its window, the function \
@@ -70,6 +71,9 @@ struct SecretRotate: AsyncParsableCommand {
     @Flag(help: "After a leak: rotate until every login that works now has ended.")
     var endPrevious = false
 
+    @Flag(help: "With --end-previous: go on with the earlier request, and end no newer login.")
+    var resume = false
+
     @Flag(help: "Rotate although running programs or copies in other secrets lose their login.")
     var force = false
 
@@ -80,6 +84,7 @@ struct SecretRotate: AsyncParsableCommand {
 
     func validate() throws {
         guard function == nil || !secret.contains("#") else { throw ValidationError("--function takes a whole secret") }
+        guard endPrevious || !resume else { throw ValidationError("--resume needs --end-previous") }
     }
 
     func run() async throws {
@@ -97,6 +102,12 @@ struct SecretRotate: AsyncParsableCommand {
             metadata, member: member, login, confirmation, isForced: force, endsPrevious: endPrevious,
             format: options.format, client: client,
             answeringRegion: described.answeringRegion)
+        let resumed = try await requestToResume(of: metadata.name, client)
+        if let resumed, resumed["OldLogin"]?.text == "ended" {
+            let text = "\(metadata.name) was already rotated, as requested at \(resumed.time("RequestDate") ?? "")."
+            return try await report(text, metadata, version: metadata.currentVersion ?? "", client)
+        }
+        setup.owesOneRotation = resumed?["OldLogin"]?.text == "previous"
         let function: RotationSetup.Function?
         do { function = try await setup.chooseFunction(named: self.function) } catch let follows
             as RotationSetup.FollowsOwner
@@ -127,7 +138,8 @@ struct SecretRotate: AsyncParsableCommand {
             let notes: String?
             if endPrevious {
                 (token, notes) = try await waitForEnd(
-                    of: metadata.name, answer, waiter, client, timeoutSeconds: timeout)
+                    of: metadata.name, since: resumed?["RequestDate"] ?? answer["EndPreviousDate"], waiter, client,
+                    timeoutSeconds: timeout)
             } else {
                 notes = try await waitForRotation(
                     to: token, by: function?.arn ?? metadata.json["RotationLambdaARN"]?.text, waiter, client,
@@ -143,7 +155,18 @@ struct SecretRotate: AsyncParsableCommand {
             throw ExitCode.failure
         }
         await setup.removeFunction(replacedBy: function)
-        // The rotation has succeeded, whether or not these calls do.
+        try await report(nil, metadata, version: token, client)
+    }
+
+    /// Prints the result, whether or not its calls succeed.
+    ///
+    /// - Parameter text: Set if the cluster has rotated before this command began.
+    private func report(
+        _ text: String?, _ metadata: SecretMetadata, version token: String, _ secret: SingleSecretClient
+    )
+        async throws
+    {
+        var client = secret
         let description = try? await client.call("DescribeSecret")
         let version = description.flatMap { PendingRevision.currentVersion(of: token, in: $0) } ?? token
         let (works, oldLogin) = await reportOldLogin(of: metadata.name, client)
@@ -154,8 +177,8 @@ struct SecretRotate: AsyncParsableCommand {
         let next =
             outcome.nextRotation.map { " The next rotation is due by \($0)." }
             ?? (description == nil ? "" : " It has no schedule; --every sets one.")
-        try CommandReport(outcome, text: "Rotated \(outcome.name), version \(version).\(next)\(oldLogin)\n").print(
-            as: options.format)
+        let summary = text ?? "Rotated \(outcome.name), version \(version)."
+        try CommandReport(outcome, text: "\(summary)\(next)\(oldLogin)\n").print(as: options.format)
     }
 
     /// Returns the notes of the rotation's steps.
@@ -199,6 +222,7 @@ struct SecretRotate: AsyncParsableCommand {
             if endPrevious {
                 json.member("EndPrevious", true)
                 json.member("Force", force)
+                if resume { json.member("OldLogin", "owed") }
             }
             if let schedule { json.object("RotationRules", schedule.write) }
         }

@@ -1,7 +1,6 @@
 // A rotation by hand, and the answer to a leak: like `conclave secret rotate`, with `--force` and `--end-previous`.
 
 import { now } from "../api/node.js";
-import { conclave } from "../api/services.js";
 import { ask, button } from "../ui/actions.js";
 import { fill, h, notice } from "../ui/dom.js";
 import { checkbox, checkField } from "../ui/forms.js";
@@ -34,9 +33,8 @@ async function endLogins(secret, members) {
 /**
  * Asks before a rotation by hand. A login that has changed needs the set-up.
  * @param {Secret} secret
- * @param {Ending} [ending]
  */
-export async function rotateNow(secret, ending) {
+export async function rotateNow(secret) {
   let plan = await planWith(secret, secret.RotationLambdaARN);
   if (plan?.Login && plan.Status !== "unchanged") return openSetup(secret.ARN);
   const [lockout, force] = [h(".stack", { role: "status" }), forceChoice()];
@@ -51,9 +49,7 @@ export async function rotateNow(secret, ending) {
   const done = h("span");
   async function change() {
     fill(done, leak.checked ? "The cluster is ending the old login." : "The rotation has begun.");
-    // Without `OldLogin`, this would join the open request, which may no longer cover the current login.
-    const OldLogin = isOwed(ending) ? "current" : undefined;
-    if (leak.checked) return endLogins(secret, { OldLogin });
+    if (leak.checked) return endLogins(secret, {});
     await rotateAsPlanned(secret, {}, force.isChosen(), show);
   }
   show(plan);
@@ -71,31 +67,35 @@ export async function rotateNow(secret, ending) {
 
 /**
  * Renders the progress of an answer to a leak, or else what a due rotation waits for.
- * @type {(secret: Secret & { isEditable?: boolean }, rotation: { EndPrevious?: Ending, WaitsFor?: string[], RotationEnabled?: boolean }, needs: any) => unknown[]}
+ * @type {(secret: Secret & { isEditable?: boolean }, rotation: { EndPrevious?: Ending, WaitsFor?: string[], RotationEnabled?: boolean, PreviousLoginWorks?: boolean }, needs: any) => unknown[]}
  */
-export function waitNotices(secret, { EndPrevious: ending, WaitsFor = [], RotationEnabled }, needs) {
+export function waitNotices(secret, { EndPrevious: ending, WaitsFor = [], RotationEnabled, PreviousLoginWorks }, needs) {
   const waits = WaitsFor.length > 0 && lineList(WaitsFor);
   if (!ending || !isOwed(ending)) {
     const isNews = ending && now() / 1000 - ending.RequestDate < NEWS_SECONDS;
     const request = h("p", "Ending it was requested on ", time(ending?.RequestDate), ".");
+    // Nothing shows what a user's own function has done.
+    const ended =
+      PreviousLoginWorks === undefined
+        ? notice("", "Your function has rotated the secret. Check that this has ended the old value.", request)
+        : notice("good", "The old login no longer works.", request);
     const outcome =
       ending?.OldLogin === "ended"
-        ? notice("good", "The old login no longer works.", request)
+        ? ended
         : notice("warn", "The old login may still work, since ending it was given up.", request);
     return [isNews && outcome, waits && notice("warn", "The rotation is due, and waits for:", waits)];
   }
   if (!RotationEnabled) return [notice("bad", "The old login still works. Turn rotation on again to end it.")];
+  const EndPrevious = ending.OldLogin !== "previous";
   async function confirm() {
     // A plan that fails must not delay the answer to a leak.
     const plan = (/** @type {boolean} */ Force) =>
-      planWith(secret, secret.RotationLambdaARN, { Force, EndPrevious: true }).catch(() => undefined);
+      planWith(secret, secret.RotationLambdaARN, { Force, EndPrevious }).catch(() => undefined);
     const shown = await plan(false);
     const content = [h("p", "The cluster then no longer waits for:"), lineList(WaitsFor), shown && lockoutView(shown)];
     async function change() {
       await plan(true);
-      // Once the login has ended, the same request would end its successors too.
-      const latest = await conclave("DescribeRotation", { SecretId: secret.ARN });
-      if (isOwed(latest.EndPrevious)) await endLogins(secret, { Force: true });
+      await endLogins(secret, { Force: true, OldLogin: "owed" });
     }
     const texts = { title: "End the old login now?", label: "End it now", done: "The cluster no longer waits." };
     ask({ ...DEFAULTS, ...texts, content, tone: "bad", change });

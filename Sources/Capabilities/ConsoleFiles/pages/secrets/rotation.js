@@ -105,7 +105,7 @@ function settingsCard(secret, rotation) {
   }
   // The API rejects these actions while a rotation is in progress.
   const actions = !rotation.VersionId && [
-    button("Rotate now", () => rotateNow({ ...secret, RotationLambdaARN: functionARN }, rotation.EndPrevious), { tone: "primary", needs }),
+    button("Rotate now", () => rotateNow({ ...secret, RotationLambdaARN: functionARN }), { tone: "primary", needs }),
     checkButton(secret, rotation),
     button("Edit schedule", () => editSchedule(secret, rotation), { needs }),
     toSetup("Change set-up"),

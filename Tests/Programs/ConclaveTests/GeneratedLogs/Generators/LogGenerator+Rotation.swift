@@ -74,7 +74,8 @@ extension LogGenerator {
         try submit(.rotation(secret, .test(function: function, copy: newVersion(of: secret), login: login)))
         try runSteps(of: secret)
         try submit(.rotation(secret, .bindLogin(login, function: function)))
-        let request = LoginEnding.Request(oldLogin: maybe(.current), isForced: chance(30), leavers: [commonName()])
+        let request = LoginEnding.Request(
+            oldLogin: maybe(chance(70) ? .current : .ended), isForced: chance(30), leavers: [commonName()])
         try submit(.rotation(secret, .rotate(function: function, nil, .ending(request))))
         try submit(.rotation(secret, .startIfDue(token: VersionID(uniqueName()))))
         try runSteps(of: secret)
