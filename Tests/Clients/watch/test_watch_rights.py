@@ -9,7 +9,7 @@ import pytest
 
 from support.app_tokens import create_token
 from support.functions import policy
-from support.grants import Person, access, new_folder, node_with_sign_in
+from support.grants import OnRequest, Person, access, new_folder, node_with_sign_in
 from support.keys import allow_statement, new_account_root, user
 from support.marks import LONG
 from support.node import new_name
@@ -135,6 +135,14 @@ def test_run_and_the_agent_log_a_revoked_grant_and_catch_up_with_a_new_one(node,
         wait_for(lambda: file.read_text() == "new", 10, "the new value")
         access(node, "grant", "--user", name, "--read", f"{folder}B")
         assert run.lines(3)[2] == "new b"
+
+
+def test_the_end_of_an_approvals_time_ends_the_wait(runner_server, provider):
+    scene = OnRequest(runner_server, provider)
+    scene.approved(DurationSeconds=8)
+    watcher = following(runner_server, scene.person, Prefixes=[scene.folder])
+    assert scene.person.read(scene.db) == "ok"
+    assert watcher.poll(WaitSeconds=15).json.get("ReadAgain") and scene.person.read(scene.db) != "ok"
 
 
 def test_run_follows_the_grants_of_a_team(tmp_path):
