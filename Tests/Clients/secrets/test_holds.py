@@ -190,6 +190,21 @@ def test_parameter_is_held_only_with_the_right_to_its_key(server):
 
 
 @LONG
+def test_hold_outlasts_the_deletion_of_its_item(server):
+    name, ssm = "/" + new_name(), server.client(service="ssm")
+    ssm.put_parameter(Name=name, Value="first", Type="String")
+    parameter = ssm.get_parameter(Name=name)["Parameter"]["ARN"]
+    arn, version = create(server)
+    hold = Hold(server, (arn, version), (parameter, "1"), credentials=user(server, READ, "ssm:Get*").credentials)
+    with hold.renewed():
+        ssm.delete_parameter(Name=name)
+        server.client().delete_secret(SecretId=arn, ForceDeleteWithoutRecovery=True)
+        hold.state()
+        Hold(server, *hold.versions, credentials=user(server).credentials).state()
+        assert len(hold_records(server, arn)) == 1, "the hold has changed, or a stranger has one"
+
+
+@LONG
 def test_replicas_are_counted_and_a_caller_at_its_limit_displaces_nobody(server):
     arn, version = create(server)
     replicas, greedy = user(server, READ).credentials, user(server, READ).credentials
