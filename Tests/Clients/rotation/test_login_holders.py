@@ -128,6 +128,16 @@ def test_no_missing_right_skips_the_check_and_readers_and_rotators_learn_the_hos
     assert "DeletedDate" in sm.describe_secret(SecretId=owned.name)
 
 
+@LONG
+def test_the_refusal_offers_no_administrator_for_a_bare_password(node, cli):
+    owned = OwnedLogin(node, "password")
+    held = current(node, owned.name)
+    with Hold(node, held).renewed(), Hold(node, held, program="celery", follows_at_once=True).renewed():
+        refusal = cli.refusal("rotate", owned.name, "--dry-run")
+    assert "would be locked out" in refusal and "--admin" not in refusal
+    assert "celery on web-1, with the current login (follows at once)" in refusal
+
+
 def test_a_holder_confirms_no_guess_of_its_password(node, sm):
     url = f"postgres://app:{new_value()}@db.invalid/shop"
     Hold(node, current(node, make_folder(sm, {"URL": url}) + "URL")).state()

@@ -46,7 +46,8 @@ enum CopyFindingCode: String, FindingCode {
                     """,
                 fix: """
                     Restart the programs that `conclave secret rotate SECRET --dry-run` names. With one database \
-                    user, run them under `conclave run --restart` without jitter, or give the rotation `--admin`.
+                    user, run them under `conclave run --restart` without jitter, and give an agent a reload action. A \
+                    login in one secret can instead alternate between two users, with `--admin`.
                     """)
         case .loginHeld:
             FindingEntry(

@@ -29,7 +29,8 @@ extension AccountValues.Search {
                 let programs = namesHolders ? holders.summary : holders.processCount.counted("running program")
                 let remedy =
                     use.ending == .current
-                    ? "Run each under 'conclave run --restart' without jitter, or let two users alternate with "
+                    ? "Run each under 'conclave run --restart' without jitter, and give an agent a reload signal or command. "
+                        + "A login in one secret, such as a URL, can instead alternate between two users: "
                         + "'conclave secret rotate \(name) --admin SECRET'."
                     : "Restart each. Under 'conclave run --restart', that happens by itself."
                 return Finding(

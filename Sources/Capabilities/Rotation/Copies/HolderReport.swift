@@ -72,6 +72,7 @@ package struct HolderReport: Sendable {
                     json.member("Count", Int64(row.hold.count))
                     json.member("Login", ifPresent: row.login.map { "\($0)" })
                     json.member("Blocks", row.blocks)
+                    if row.hold.followsAtOnce { json.member("FollowsAtOnce", true) }
                 }
             }
         }

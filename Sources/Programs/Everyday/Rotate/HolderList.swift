@@ -48,6 +48,7 @@ struct HolderList {
             return "\(row["Program"]?.text ?? "") on \(row["Host"]?.text ?? "")".asOneLine
                 + (count > 1 ? " (\(count) processes)" : "")
                 + (row["Login"]?.text.map { ", with the \($0.asOneLine) login" } ?? "")
+                + (row["FollowsAtOnce"] == nil ? "" : " (follows at once)")
         } + (restCount > 0 ? [rest] : [])
     }
 
@@ -64,10 +65,14 @@ struct HolderList {
         guard !isForced else {
             return FileHandles.printToStandardError("These programs cannot log in until they are restarted:\(list)")
         }
+        let alternation =
+            if case .bool(false)? = json["Login"]?["TakesAdministrator"] { "" } else {
+                " Or add --admin with the secret of a database administrator, so that the current login outlasts the rotation."
+            }
         let remedy =
             json["Ends"]?.text == "current"
-            ? "Add --admin with the secret of a database administrator, so that the current login outlasts the rotation. Or "
-                + "stop them, or run them under 'conclave run --restart' without jitter."
+            ? "Stop them, or run them under 'conclave run --restart' without jitter; an agent needs a reload signal or command."
+                + alternation
             : "Restart them, so that they get the current login, and run this command again."
         throw CommandFailure(
             "\(name) is not rotated, since these running programs would be locked out:\(list)\n\(remedy)\n--force rotates anyway."

@@ -63,9 +63,11 @@ struct PlanView {
     /// A row without lines is left out.
     private func rows(of login: JSONValue) -> [(label: String, lines: [String])] {
         let changed = login["OtherUser"] == nil ? "the password" : "the user and the password"
+        let (exception, rotation) =
+            isSet("LoginsCanFail", in: login) ? (", unless they follow at once", "a") : ("", "the second")
         let lockout =
-            "Rotations wait for programs under 'conclave run' and the agent. Any other that reads the secret only once is "
-            + "locked out by \(isSet("LoginsCanFail", in: login) ? "a" : "the second") rotation."
+            "Rotations wait for programs under 'conclave run' and the agent\(exception). Any other that reads the secret "
+            + "only once is locked out by \(rotation) rotation."
         return [
             ("Server", [Self.server(of: login)] + texts("SameDatabase", in: login).map { "also reached at \($0)" }),
             ("User", [Self.user(of: login)]),

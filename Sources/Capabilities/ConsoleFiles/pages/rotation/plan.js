@@ -153,9 +153,10 @@ function copiesNotice({ Refusal, Copies = [], UnreadableCopies }) {
 function holdersNotice(plan) {
   const { Holders, HolderCount, BlockingHolderCount, HoldersMoving, Ends } = plan;
   if (BlockingHolderCount) {
+    const alternation = plan.Login?.TakesAdministrator === false ? "" : " Or name an administrator in the set-up, so that two users take turns.";
     const remedy =
       Ends === "current"
-        ? "Start them with conclave run --restart, or name an administrator in the set-up, so that two users take turns."
+        ? `Start them with conclave run --restart, and give an agent a reload action.${alternation}`
         : "Restart them, so that they get the current login.";
     const advice = h("p", HoldersMoving ? "They are restarting. Try again in a moment." : remedy);
     return notice("warn", "A rotation now would lock out these programs.", lineList(blockers(plan)), advice);
