@@ -2,7 +2,6 @@ internal import API
 internal import Access
 internal import Crypto
 internal import Encodings
-internal import JSON
 internal import LMDB
 internal import ParameterStore
 internal import Policies
@@ -103,36 +102,27 @@ extension Call {
 
     private func mayRead(_ arn: String, by permissions: CallerPermissions) throws(APIError) -> Bool {
         if let id = ParameterID(arn: arn) {
-            guard id.account == account, id.arn(in: services.scope) == arn else { return false }
-            guard let parameter = try find(id.resource, among: WatchedParameters.self) else {
-                return try mayReadMissing(arn, in: "ParameterNames", of: ParameterWatchKind.self)
-            }
-            guard try items.includes(change: parameter) else { return false }
+            guard id.account == account, id.arn(in: services.scope) == arn,
+                try items.includes(ItemSelector(.parameter, id.resource))
+            else { return false }
             return try mayReadCurrentValue(of: id, by: permissions)
         }
-        guard case .arn = SecretIdentifier(arn, in: services.scope), let resource = key(ofSecret: arn) else {
+        guard let address = (try? target(arn))?.address, let row = WatchedSecrets.key(of: address.key.resource) else {
             return false
         }
-        guard let secret = try find(resource, among: WatchedSecrets.self), secret.arn.description == arn else {
-            return try mayReadMissing(arn, in: "SecretIds", of: SecretWatchKind.self)
+        let secret = try store.runQuery { store in
+            try store.environment.read { txn in try WatchedSecrets.change(at: row, in: store, txn) }
+        }
+        guard let secret, secret.arn.description == arn else {
+            guard address.key.account == account, let suffix = address.suffix,
+                services.scope.arn(account: account, SecretReference(name: address.key.name, suffix: suffix))
+                    .description == arn, try items.includes(ItemSelector(.secret, address.key.resource))
+            else { return false }
+            return try AccessCheck(self, permissions, on: .secret(.missing(address), id: arn)) { _ in nil }
+                .isAllowed(.getSecretValue)
         }
         guard try items.includes(change: secret) else { return false }
         return try secret.filterReadable(by: permissions, self) != nil
-    }
-
-    private func find<Kind: WatchedResources>(_ resource: ResourceKey, among _: Kind.Type) throws(APIError)
-        -> Kind.Change?
-    {
-        guard let row = Kind.key(of: resource) else { return nil }
-        return try store.runQuery { store in try store.environment.read { try Kind.change(at: row, in: store, $0) } }
-    }
-
-    /// A program still uses the login of a deleted item. The caller's own policies then decide, as for a watch.
-    private func mayReadMissing<Kind: WatchKind>(_ arn: String, in member: String, of _: Kind.Type) throws(APIError)
-        -> Bool
-    {
-        var members = Members(.object([JSONMember(name: member, value: .array([.string(arn)]))]))
-        return try !Kind(reading: &members).readableNames(for: self).isEmpty
     }
 
     func item(of version: Hold.Version) -> ItemSelector? {
