@@ -115,6 +115,8 @@ def test_alternating_password_needs_its_user_on_every_path(node, tmp_path):
     for others in ([], ["--prefix", login.folder], [f"--env=PGUSER={login.name}:username:AWSPREVIOUS:"]):
         assert f"take the user from {user}" in startup_error(node, options[0], *others)
     assert program_variables(node, options[0], f"--env=PGUSER={user}")[1] == ""
+    assert f"take the password from {password}" in startup_error(node, f"--env=PGUSER={user}", PGPASSWORD="mine")
+    assert program_variables(node, f"--env=PGUSER={user}", SMTP_PASSWORD="mine")[1] == ""
     assert "unset PASSWORD, or set both" in startup_error(node, "--secret", login.name, PASSWORD="mine")
     assert program_variables(node, "--secret", login.name, USERNAME="app_clone")[0]["USERNAME"] == "app"
 

@@ -39,7 +39,9 @@ extension SecretVariables {
 
     /// Refuses a password that would reach the program with another user than its own, now or after a rotation.
     func checkLogins(in versions: FetchedVersions) throws(ClientFailure) {
-        for login in logins(in: versions) {
+        let logins = logins(in: versions)
+        try checkUsers(besides: Set(logins.flatMap(\.users)), in: versions)
+        for login in logins {
             // A bare password's user is a secret of its own.
             let isBare = login.entry.soleReference?.member == nil
             let users = offers.filter {
@@ -64,6 +66,23 @@ extension SecretVariables {
         let given = offers.filter { values[$0.name] != nil && $0.entry.kind != .listed && isInEffect($0) }
         let references = given.flatMap(\.entry.references)
         try versions.requireUsers(of: references, among: references)
+    }
+
+    /// Refuses an alternating user that is read without its password, beside an inherited one.
+    private func checkUsers(besides pairedUsers: Set<String>, in versions: FetchedVersions) throws(ClientFailure) {
+        for (user, entry) in winners where values[user] != nil && !pairedUsers.contains(user) {
+            guard let reference = entry.soleReference, let member = reference.member,
+                let version = try? versions.version(of: reference), let login = version.rotatingValue, login.alternates,
+                login.userMembers.contains(member), !login.shape.sources.urls.contains(member),
+                let stored = login.passwordMember,
+                let password = inheritedNames.first(where: {
+                    values[$0] == nil && LoginSources.mayBeSibling(user, ofPassword: $0)
+                })
+            else { continue }
+            throw ClientFailure(
+                ("\(password) is already set, but \(user) changes with each rotation; "
+                    + "take the password from \(version.name)#\(stored), or set both yourself").asOneLine)
+        }
     }
 
     /// Whether the program inherits another server or user than the stored one for this password's variable.

@@ -69,7 +69,7 @@ struct SecretVariables: Sendable {
     /// Those of ``outerNames`` that the program must not inherit.
     var hiddenNames: Set<String> = []
     /// The other inherited variables, which somebody has set on purpose.
-    private let inheritedNames: Set<String>
+    let inheritedNames: Set<String>
     private let rules: VariableRules
 
     init(inheritedNames: Set<String>, rules: VariableRules = VariableRules()) {
