@@ -22,7 +22,7 @@ from support.metrics import metrics
 from support.node import Node, new_name
 from support.regions import AWAY, HOME
 from support.release import previous_executable
-from support.running import running_cluster
+from support.running import running_cluster, running_node
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("holds", "audit")
@@ -205,20 +205,24 @@ def test_hold_outlasts_the_deletion_of_its_item(server):
 
 
 @LONG
-def test_replicas_are_counted_and_a_caller_at_its_limit_displaces_nobody(server):
-    arn, version = create(server)
-    replicas, greedy = user(server, READ).credentials, user(server, READ).credentials
-    for number in range(100):
-        Hold(server, (arn, version), credentials=replicas, host=f"web-{number}").state()
-    found = usage(server, arn)
-    assert (len(found["holders"]), found["holder_count"]) == (21, 100)
-    assert (found["holders"][0]["host"], found["holders"][0]["count"]) == ("(other hosts)", 80)
-    other, _ = create(server)
-    kept = Hold(server, (arn, version), credentials=replicas, program="celery").state()
-    holds = [Hold(server, *[(other, f"{n:032}{k:032}") for k in range(1_000)], credentials=greedy) for n in range(8)]
-    assert [hold.send().json.get("__type") for hold in holds][::7] == [None, "ThrottlingException"]
-    assert "celery" in [holder["program"] for holder in usage(server, arn)["holders"]]
-    kept.state()
+def test_replicas_are_counted_and_a_caller_at_its_limit_displaces_nobody(tmp_path):
+    # On a busy machine, short holds would lapse before they reach the limit.
+    with running_node(tmp_path, options=["--hold-renew-seconds", "60"]) as server:
+        arn, version = create(server)
+        replicas, greedy = user(server, READ).credentials, user(server, READ).credentials
+        for number in range(100):
+            Hold(server, (arn, version), credentials=replicas, host=f"web-{number}").state()
+        found = usage(server, arn)
+        assert (len(found["holders"]), found["holder_count"]) == (21, 100)
+        assert (found["holders"][0]["host"], found["holders"][0]["count"]) == ("(other hosts)", 80)
+        other, _ = create(server)
+        kept = Hold(server, (arn, version), credentials=replicas, program="celery").state()
+        holds = [
+            Hold(server, *[(other, f"{n:032}{k:032}") for k in range(1_000)], credentials=greedy) for n in range(8)
+        ]
+        assert [hold.send().json.get("__type") for hold in holds][::7] == [None, "ThrottlingException"]
+        assert "celery" in [holder["program"] for holder in usage(server, arn)["holders"]]
+        kept.state()
 
 
 @LONG
