@@ -133,7 +133,7 @@ package struct OffboardCommand: AsyncParsableCommand {
                 $0.notRotatableReason == nil && $0.state != .notCompared && !failedARNs.contains($0.arn)
                     && (isFirstPass || $0.state == .previousLogin)
             }
-            guard !values.isEmpty else { return }
+            guard !values.isEmpty else { break }
             let failures = await endLogins(in: values, knownTo: report.access.names, by: transport, timeoutSeconds)
             for value in values {
                 if let failure = failures[value.ownerArn ?? value.arn] {
@@ -147,8 +147,9 @@ package struct OffboardCommand: AsyncParsableCommand {
             report.exposure = try await transport.exposure(of: report.access)
         }
         // The wait also ends if somebody turns the rotation off, or gives it up.
-        for value in (report.exposure?.values ?? []) + (report.exposure?.possibleValues ?? [])
-        where [.current, .previousLogin].contains(value.state) && report.rotated.contains(value.arn)
+        for value in report.exposure?.values ?? []
+        where [.current, .previousLogin].contains(value.state) && value.isAssumed != true
+            && report.rotated.contains(value.arn)
             && !failedARNs.contains(value.arn)
         {
             if value.state == .current { report.rotatedNames.removeAll { $0 == value.name } }
