@@ -16,6 +16,8 @@ from .table import Table, say
 from .watch import read_success
 
 RENEW_SECONDS = 20
+# A holder opens a new connection every five minutes, to follow changes of DNS.
+RENEWALS_PER_CONNECTION = 15
 CORE_PERCENT_GOAL = 10
 # Longer than the delay with which a node stores the last use of a role.
 SETTLE_SECONDS = 65
@@ -30,11 +32,15 @@ class Holders:
     def __init__(self, fleet: Fleet, count: int, stack: ExitStack) -> None:
         self._fleet = fleet
         self._count = count
-        self._stack = stack
         self._context = tls_context(fleet.ca_file)
-        self._connections: list[Connection] = []
+        self._connections: dict[int, Connection] = {}
+        stack.callback(self._close)
         self._versions = [fleet.current_version(team) for team in range(TEAMS)]
         self._call_count = 0
+
+    def _close(self) -> None:
+        for connection in self._connections.values():
+            connection.close()
 
     def renew(self, seconds: float) -> float:
         """Connects each holder at its first turn. Returns the calls that were made, as a share of those that were due."""
@@ -42,11 +48,13 @@ class Holders:
         began = time.monotonic()
         for turn in range(due_count):
             time.sleep(max(0, began + turn * seconds / due_count - time.monotonic()))
-            number = self._call_count % self._count
+            period, number = divmod(self._call_count, self._count)
             self._call_count += 1
-            if number == len(self._connections):
+            if period == 0 or (period + number // NODES) % RENEWALS_PER_CONNECTION == 0:
+                if period:
+                    self._connections[number].close()
                 host, _, port = self._fleet.hosts[number % NODES].partition(":")
-                self._connections.append(self._stack.enter_context(Connection((host, int(port)), self._context)))
+                self._connections[number] = Connection((host, int(port)), self._context)
             self._connections[number].send(self._fleet.hold_request(number, self._versions[number % TEAMS]))
             read_success(self._connections[number])
         return min(1, seconds / (time.monotonic() - began))
