@@ -25,6 +25,8 @@ package struct DependantsReport: Sendable {
     private let holders: HolderReport
     /// What holds back a rotation that is due.
     private let waitsFor: RotationObstacles
+    /// Whether the secret has had another user, whose password no rotation changes any more.
+    private let hasEarlierUser: Bool
 
     fileprivate init(of use: LoginUse, _ arn: SecretARN, isDue: Bool, _ request: Request, _ call: Call) throws(APIError)
     {
@@ -40,6 +42,7 @@ package struct DependantsReport: Sendable {
         let namesHolders = mayRotate || call.mayRead(SecretAddress(key: arn.secretKey, suffix: arn.suffix))
         let dependants = request.endsPrevious ? use.dependantsOfEnding() : use.dependants(for: .manual)
         copyCount = dependants.copies.count
+        hasEarlierUser = use.ending == .current && use.hasPreviousLogin
         holders = HolderReport(of: use, dependants, namesHolders: namesHolders)
         waitsFor = isDue ? use.dependants(for: use.purpose).obstacles(namingHolders: namesHolders) : RotationObstacles()
         if request.isForced, mayRotate { holders.auditForce(copies: [], unreadableCopyCount: copyCount, call) }
@@ -49,6 +52,7 @@ package struct DependantsReport: Sendable {
         json.member("CopyCount", Int64(copyCount))
         holders.write(to: &json)
         if !waitsFor.phrases.isEmpty { json.array("WaitsFor", waitsFor.phrases) { $0.string($1) } }
+        if hasEarlierUser { json.member("HasEarlierUser", true) }
         if waitsFor.areOnlyReaders { json.member("WaitsOnlyForReaders", true) }
     }
 }

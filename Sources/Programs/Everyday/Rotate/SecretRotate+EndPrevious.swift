@@ -73,13 +73,16 @@ extension SecretRotate {
     /// Returns whether the login from before the command still works, and a sentence for the result.
     func reportOldLogin(of name: String, _ secret: SingleSecretClient) async -> (works: Bool?, text: String) {
         let command = "'conclave secret rotate \(name) --end-previous\(ConnectionFlags().suffix)'"
-        guard let status = try? await rotationStatus(secret, listsDependants: false) else {
+        guard let status = try? await rotationStatus(secret, listsDependants: endPrevious) else {
             return endPrevious ? (false, "") : (nil, " A previous login may still work; after a leak, run \(command).")
         }
         guard case .bool(let works)? = status["PreviousLoginWorks"] else {
             return (
                 nil, endPrevious ? " Your function has rotated it twice; check that this has ended the old value." : ""
             )
+        }
+        if status["HasEarlierUser"] != nil {
+            return (nil, " The secret's earlier user may still log in. After a leak, drop that user.")
         }
         if endPrevious { return (false, " The old value no longer works.") }
         return (works, works ? " The previous login still works; after a leak, run \(command)." : "")

@@ -67,9 +67,10 @@ export async function rotateNow(secret) {
 
 /**
  * Renders the progress of an answer to a leak, or else what a due rotation waits for.
- * @type {(secret: Secret & { isEditable?: boolean }, rotation: { EndPrevious?: Ending, WaitsFor?: string[], RotationEnabled?: boolean, PreviousLoginWorks?: boolean }, needs: any) => unknown[]}
+ * @type {(secret: Secret & { isEditable?: boolean }, rotation: { EndPrevious?: Ending, WaitsFor?: string[], RotationEnabled?: boolean, PreviousLoginWorks?: boolean, HasEarlierUser?: boolean }, needs: any) => unknown[]}
  */
-export function waitNotices(secret, { EndPrevious: ending, WaitsFor = [], RotationEnabled, PreviousLoginWorks }, needs) {
+export function waitNotices(secret, rotation, needs) {
+  const { EndPrevious: ending, WaitsFor = [], RotationEnabled, PreviousLoginWorks, HasEarlierUser } = rotation;
   const waits = WaitsFor.length > 0 && lineList(WaitsFor);
   if (!ending || !isOwed(ending)) {
     const isNews = ending && now() / 1000 - ending.RequestDate < NEWS_SECONDS;
@@ -78,7 +79,9 @@ export function waitNotices(secret, { EndPrevious: ending, WaitsFor = [], Rotati
     const ended =
       PreviousLoginWorks === undefined
         ? notice("", "Your function has rotated the secret. Check that this has ended the old value.", request)
-        : notice("good", "The old login no longer works.", request);
+        : HasEarlierUser
+          ? notice("warn", "The secret's earlier user may still log in. After a leak, drop that user.", request)
+          : notice("good", "The old login no longer works.", request);
     const outcome =
       ending?.OldLogin === "ended"
         ? ended
