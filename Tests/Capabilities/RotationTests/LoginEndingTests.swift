@@ -10,7 +10,7 @@ import Testing
 
 /// The rotations that the cluster owes after `EndPrevious`.
 struct LoginEndingTests: LoginScenario {
-    enum Interruption: CaseIterable { case resumed, terraform, turnedOffAndOn, deletedAndRestored }
+    enum Disturbance: CaseIterable { case resumed, terraform, turnedOffAndOn, deletedAndRestored }
 
     private static let alternating = "conclave.postgresql-alternating-users"
 
@@ -59,11 +59,11 @@ struct LoginEndingTests: LoginScenario {
         #expect(try stage == .pending)
     }
 
-    @Test(arguments: Interruption.allCases)
-    func `an interruption neither adds nor drops a rotation`(interruption: Interruption) throws {
+    @Test(arguments: Disturbance.allCases)
+    func `a disturbance neither adds nor drops a rotation`(disturbance: Disturbance) throws {
         try request()
         try rotate(atMost: 1)
-        switch interruption {
+        switch disturbance {
         case .resumed: try request(.ended)
         case .terraform: try apply(.rotate(function: Self.function, RotationRules(days: 30), .later(copy: nil)))
         case .turnedOffAndOn:

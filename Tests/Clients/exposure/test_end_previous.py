@@ -12,7 +12,7 @@ import pytest
 
 from support.databases import PostgreSQL, running_database
 from support.exposure import current_value, enable_rotation, matches, offboard, store_login
-from support.functions import call, command, register, rotation
+from support.functions import command, register, rotation
 from support.grants import GrantedUser, Person, call, put_grant
 from support.holds import Hold
 from support.marks import LONG
@@ -104,7 +104,7 @@ def test_first_rotation_ends_the_login_of_the_set_up(node, database, users, coun
 
 def test_no_all_clear_for_the_user_that_a_switch_to_one_user_has_left(node, database):
     login = set_up(node, database)
-    plan = call(node, "PlanRotation", SecretId=login.name)
+    plan = call(node, None, "PlanRotation", SecretId=login.name)
     variables = {name: value for name, value in plan["Function"]["Variables"].items() if "ADMIN" not in name}
     one_user = register(node, "conclave.postgresql-single-user", variables=variables)
     done = end_previous(login, "--function", one_user, "--yes")

@@ -153,7 +153,10 @@ function copiesNotice({ Refusal, Copies = [], UnreadableCopies }) {
 function holdersNotice(plan) {
   const { Holders, HolderCount, BlockingHolderCount, HoldersMoving, Ends } = plan;
   if (BlockingHolderCount) {
-    const alternation = plan.Login?.TakesAdministrator === false ? "" : " Or name an administrator in the set-up, so that two users take turns.";
+    const alternation =
+      plan.Login?.TakesAdministrator === false
+        ? ""
+        : " Or name an administrator in the set-up, so that two users take turns.";
     const remedy =
       Ends === "current"
         ? `Start them with conclave run --restart, and give an agent a reload action.${alternation}`
