@@ -2,6 +2,7 @@ import ByteCodec
 import RotationClient
 import Testing
 
+@testable import Operator
 @testable import Rotation
 @testable import Secrets
 @testable import SecretsSupport
@@ -28,6 +29,13 @@ struct LoginEndingTests: LoginScenario {
         try apply(.rotate(function: function, nil, .ending(LoginEnding.Request(oldLogin: oldLogin))))
     }
 
+    /// The other findings would decrypt an administrator's name, and the fixture's values are not encrypted.
+    private func isReported() throws -> Bool {
+        let store = fixture.store
+        return try !OldLoginFindings(store: store, names: SecretNameScanner(store: store)).findings(in: .summary)
+            .isEmpty
+    }
+
     /// Acts as the scheduler and the runner, and returns the number of rotations.
     @discardableResult
     private func rotate(atMost limit: Int = 5) throws -> Int {
@@ -48,9 +56,9 @@ struct LoginEndingTests: LoginScenario {
         try register("f", handler: handler)
         try request()
         #expect(try report().rotation.run == nil, "only the scheduler starts it, under its gate")
-        #expect(try codes().contains("old-login-works"))
+        #expect(try isReported())
         #expect(try rotate() == count)
-        #expect(try stage == .ended && !codes().contains("old-login-works"))
+        #expect(try stage == .ended && !isReported())
     }
 
     @Test func `a pending value takes one more rotation`() throws {

@@ -8,8 +8,10 @@ import Testing
 struct SecretVariablesTests {
     private let value = SecretBytes(utf8: "hunter2")
 
-    private func entry(_ name: String, from origin: String = "a member") -> SecretVariables.Entry {
-        SecretVariables.Entry(name: name, value: value, origin: origin)
+    private func entry(_ name: String, from origin: String = "a member", kind: SecretVariables.Entry.Kind = .member)
+        -> SecretVariables.Entry
+    {
+        SecretVariables.Entry(name: name, value: value, origin: origin, kind: kind)
     }
 
     @Test(arguments: [
@@ -43,7 +45,7 @@ struct SecretVariablesTests {
 
     @Test func anExplicitVariableOverridesConflictingMembers() throws {
         var variables = SecretVariables(inheritedNames: ["PATH"])
-        try variables.set(entry("PATH"))
+        try variables.set(entry("PATH", kind: .explicit))
         try variables.addGroup(["path", "Path"].map { .init(name: $0, value: SecretBytes(utf8: "other"), origin: $0) })
         #expect(variables.values["PATH"] === value && variables.warnings.isEmpty)
     }
