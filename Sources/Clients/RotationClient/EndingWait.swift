@@ -52,9 +52,10 @@ package struct EndingWait {
 
     /// Says what to do about a login that outlasts the command.
     package static func advice(for secret: String, _ obstacles: RotationObstacles) -> String {
-        let (name, suffix) = (secret.asShellWord, ConnectionFlags().suffix)
+        let name = secret.asShellWord
         guard !obstacles.phrases.isEmpty else {
-            return "The cluster goes on, and 'conclave rotation show \(name)\(suffix)' shows its state."
+            return
+                "The cluster goes on, and 'conclave rotation show \(name)\(ConnectionFlags().suffix)' shows its state."
         }
         return "The cluster ends it by itself once it no longer waits for:\(list(obstacles))\n"
             + forcing(secret)

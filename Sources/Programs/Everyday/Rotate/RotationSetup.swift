@@ -185,16 +185,16 @@ struct RotationSetup {
     }
 
     private mutating func noLoginAdvice() async throws -> String {
-        let (name, suffix) = (metadata.name, ConnectionFlags().suffix)
+        let name = metadata.name
         let value = try await secret.read(ValueReference(id: secret.id))
         let mayBePersonal = (try? value.member("username")) != nil && (try? value.member("password")) == nil
         guard !mayBePersonal else {
             return "'\(name)' has no 'password'. For an application's login, add the current one with "
-                + "'conclave secret edit \(name)\(suffix)'.\n\(Self.personalLoginAdvice)"
+                + "'conclave secret edit \(name)\(ConnectionFlags().suffix)'.\n\(Self.personalLoginAdvice)"
         }
         return
             "'\(name)' has no rotation function, and is no database login. Give --function. For a random value that no "
-            + "other system must be told, make one with 'conclave function create NAME --kind generated --secret \(name)\(suffix)'"
+            + "other system must be told, make one with 'conclave function create NAME --kind generated --secret \(name)\(ConnectionFlags().suffix)'"
     }
 
     private func confirmAndRegister(_ plan: PlanView, existing: String?) async throws -> Function? {
