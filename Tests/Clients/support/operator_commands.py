@@ -99,7 +99,7 @@ LEFT_OUT = {
     --days --every --groups-claim --helper --keep --keys-url --kms-key --limit --mfa-acr --mfa-amr --name --name-claim
     --no-wait --principal --public-client --request-id --reset --resource --scope --seal --seal-key-file --secrets-dir
     --session-limit --share-file --shares --since --snapshot-directory --snapshot-url --strict --threshold --tls-names
-    --token-file --until --userinfo --valid-for""".split(),
+    --timeout-seconds --token-file --until --userinfo --valid-for""".split(),
     "apply --export",
     "region standby add --account",
     "region standby add --prefix",
