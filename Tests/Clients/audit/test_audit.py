@@ -48,6 +48,7 @@ READ_ONLY_PREFIXES = (
     "List",
     "Describe",
     "BatchGet",
+    "Hold",
     "Validate",
     "Simulate",
     "Lookup",

@@ -67,6 +67,7 @@ READERS = {
     "RequestActivity.swift": "falls back to all that the request covered; see Tests/Clients/exposure",
     "RotationAfterAccess.swift": "only adds to what RequestActivity.swift has found",
     "LostRights.swift": "falls back to every lost grant; see Tests/Clients/exposure/test_lost_rights.py",
+    "StaleReaders.swift": "reports nothing, and only adds to what a rotation waits for; see test_end_previous.py",
     # The console's pages are in Tests/Console/test_audit_gaps.py.
     "audit/activity.js": "the Audit page and the Activity tab",
     "audit/counts.js": "the Audit page",

@@ -158,7 +158,7 @@ def test_a_service_takes_the_last_value_and_logs_that(tmp_path):
         ("--force --dry-run", 0, "right to delete was not checked"),
         ("--force --accept-data-loss --dry-run --format json", 0, '"recovery_days":0'),
         ("--force", 1, "nothing was changed; add --accept-data-loss"),
-        ("--force --yes", 1, "use --accept-data-loss instead"),
+        ("--force --yes", 1, "nothing was changed; add --accept-data-loss"),
     ],
 )
 def test_nothing_is_deleted_in_a_dry_run_or_without_consent(node, sm, secret, name, value, flags, status, text):

@@ -25,7 +25,7 @@ REQUIRED = {
     **dict.fromkeys(["audit export", "audit search", "audit tail", "cluster token create", "region token create"], ""),
     **dict.fromkeys(["operator snapshot schedule", "operator undo"], ""),
     **dict.fromkeys(["check", "operator check", "secret list", "secret usage", "serve"], ""),
-    **dict.fromkeys(["access who-can", "secret delete", "secret rotate"], "a"),
+    **dict.fromkeys(["access offboard", "access who-can", "secret delete", "secret rotate"], "a"),
     **dict.fromkeys(["access grant", "access revoke"], "--team t --read a --approvers s"),
     # The invalid signal ends the agent after it has read its interval.
     "agent run": "--secret a={missing} --listen none --endpoint-url https://127.0.0.1:1 --region us-east-1"

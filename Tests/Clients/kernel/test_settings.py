@@ -73,7 +73,8 @@ def test_variables_of_project_scripts_cause_no_warning(make_node):
     ]
     names = {name for script in scripts for name in re.findall(r"CONCLAVE_[A-Z_]+", script.read_text())}
     assert "CONCLAVE_STATE_DIR" in names
-    node = make_node().start(environment=dict.fromkeys(names - {"CONCLAVE_EVENT_LOOPS", "CONCLAVE_LOG_LEVEL"}, "x"))
+    settings = {"CONCLAVE_EVENT_LOOPS", "CONCLAVE_HOLD_RENEW_SECONDS", "CONCLAVE_LOG_LEVEL"}
+    node = make_node().start(environment=dict.fromkeys(names - settings, "x"))
     assert log_lines(node, WARNING) == []
 
 
