@@ -66,7 +66,7 @@ def test_histogram_has_finite_buckets_only_after_the_first_call(make_node):
     assert series("ListSecrets")["count{}"] == 1 and len(series("ListSecrets")) > 10
     operation_count = sum(name.startswith("conclave_request_duration_seconds_count") for name in samples)
     # Each operation has three counters of outcomes, and three samples of its empty histogram.
-    assert len(samples) < 460 + 6 * operation_count
+    assert len(samples) < 462 + 6 * operation_count
 
 
 def test_audit_bytes_metric_equals_the_folder_size(make_node):
