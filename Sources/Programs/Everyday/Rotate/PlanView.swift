@@ -67,7 +67,7 @@ struct PlanView {
             isSet("LoginsCanFail", in: login) ? (", unless they follow at once", "a") : ("", "the second")
         let lockout =
             "Rotations wait for programs under 'conclave run' and the agent\(exception). Any other that reads the secret "
-            + "only once is locked out by \(rotation) rotation."
+            + "only once is locked out by \(rotation) rotation. Start it with 'conclave run --restart'."
         return [
             ("Server", [Self.server(of: login)] + texts("SameDatabase", in: login).map { "also reached at \($0)" }),
             ("User", [Self.user(of: login)]),
