@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from bare_aws import bare_aws_commands, bare_aws_word_lists
-from literals import literals
+from literals import VALUE, literals
 from pages import script_flags
 from printed import ROOT, code, commands, flags, pages
 
@@ -81,7 +81,9 @@ def mistakes(command: Command, path: str, words: list[str]) -> Iterator[str]:
             else:
                 yield f"there is no command '{path} {name}'"
     elif not (children and words and not words[0].startswith("-")):  # Skips a placeholder for a subcommand.
-        yield from (f"'{path}' has no {flag}" for flag in flags(words) if flag not in accepted_flags(command))
+        # Advice appends the connection's options to its last word.
+        named = [flag.removesuffix(VALUE) if flag.strip("-") != VALUE else flag for flag in flags(words)]
+        yield from (f"'{path}' has no {flag}" for flag in named if flag not in accepted_flags(command))
 
 
 def line_mistakes(program: Command, line: str) -> Iterator[str]:

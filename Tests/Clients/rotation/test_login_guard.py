@@ -79,7 +79,7 @@ def test_only_known_files_write_values():
     files = [*SOURCES.rglob("*.swift"), *SOURCES.rglob("*.js")]
     assert {file.name.partition("+")[0].partition(".")[0] for file in files if write.search(file.read_text())} == {
         *("RotatingSecret", "SecretDeletion", "SecretImporter", "SecretRollback", "SecretSet", "SingleSecretClient"),
-        *("changes", "owned-login", "restore", "rotation", "secret", "value"),
+        *("changes", "owned-login", "rotation", "secret", "value"),
     }
     unguarded = re.compile(r"loginRule = nil|Login: undefined")
     assert {file.name for file in files if unguarded.search(file.read_text())} == {
