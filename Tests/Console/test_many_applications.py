@@ -34,12 +34,22 @@ def pages_of(folders):
     }
 
 
+def wait_for_idle_network(console):
+    """A page goes on to discover applications once it is shown. Playwright's "networkidle" fires only once."""
+    count = None
+    while count != len(console.requests):
+        count = len(console.requests)
+        for request in list(console.requests):
+            request.response()
+        console.page.wait_for_timeout(500)
+
+
 def calls_of(console, page):
     """Counts the calls for data. The checks of rights go out in batches, whose number depends on timing."""
     console.go("keys")
     console.requests.clear()
     console.visit(page)
-    console.page.wait_for_load_state("networkidle")
+    wait_for_idle_network(console)
     targets = [each.headers.get("x-amz-target", "IAM") for each in console.requests if each.method == "POST"]
     return Counter(target for target in targets if "ListMissingRights" not in target)
 
