@@ -103,9 +103,9 @@ def test_first_rotation_ends_the_login_of_the_set_up(node, database, users, coun
 
 
 def test_no_all_clear_for_the_user_that_a_switch_to_one_user_has_left(node, database):
-    login = set_up(node, database)
-    plan = call(node, None, "PlanRotation", SecretId=login.name)
-    variables = {name: value for name, value in plan["Function"]["Variables"].items() if "ADMIN" not in name}
+    login = RotatedLogin(node, database, "alternating", "url")
+    variables = call(node, None, "PlanRotation", SecretId=login.name)["Function"]["Variables"]
+    login.cli("rotate", login.name, "--function", login.function, "--yes")
     one_user = register(node, "conclave.postgresql-single-user", variables=variables)
     done = end_previous(login, "--function", one_user, "--yes")
     assert database.accepts(login.first)
