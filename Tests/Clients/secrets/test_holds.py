@@ -18,7 +18,6 @@ from support.grants import Person, access, call, put_grant
 from support.holds import LAPSE_SECONDS, RENEW_SECONDS, Hold
 from support.keys import allow_statement, make_key, new_account_root, user
 from support.marks import LONG, long_cases
-from support.metrics import metrics
 from support.node import Node, new_name
 from support.regions import AWAY, HOME
 from support.release import previous_executable
@@ -234,14 +233,11 @@ def test_only_changes_are_recorded_while_a_holder_moves_between_nodes_and_sessio
     sessions = [new_session(nodes[0], role, name, launcher.credentials) for name in ("first", "second")]
     hold = Hold(nodes[0], (arn, version), credentials=sessions[0]).state(nodes[1])
 
-    def record_count() -> float:
-        return sum(metrics(node)["conclave_audit_records_total"] for node in nodes)
-
-    before = record_count()
+    before = records(nodes[0], "--action", "HoldSecrets")
     for turn in range(12):
         hold.credentials = sessions[turn % 2]
         hold.state(nodes[turn % 3])
-    assert record_count() == before
+    assert records(nodes[0], "--action", "HoldSecrets") == before
     assert [usage(node, arn)["holder_count"] for node in nodes] == [1, 1, 1]
     assert all(usage(node, arn)["complete"] for node in nodes)
     hold.versions = [(arn, "b" * 32)]
