@@ -32,9 +32,7 @@ final class HoldStatement: Sendable {
         let principal = call.principal
         let session = principal.session
         owner = "\(principal.ownerID) \(session?.signIn?.personName ?? "")"
-        key = SHA256.hash(Array((input.id + owner).utf8).span.bytes).withUnsafeBytes {
-            $0.loadUnaligned(as: UInt128.self)
-        }
+        key = Self.key(id: input.id, owner: owner)
         var call = call
         // Checking a right is no read.
         call.state.audit = nil
@@ -48,6 +46,25 @@ final class HoldStatement: Sendable {
             host: input.host, program: input.program, caller: principal.arn,
             callerKind: principal.isSignedIn ? .person : session?.job != nil ? .job : .application,
             followsAtOnce: input.followsAtOnce, versions: versions)
+    }
+
+    /// Stands for all statements of one owner that a limit has refused, since their programs run all the same.
+    ///
+    /// - Parameter earlier: Returns the statement that has done so until now.
+    init(refused: HoldStatement, earlier: (_ key: UInt128) -> HoldStatement?) {
+        (owner, call) = (refused.owner, refused.call)
+        key = Self.key(id: "refused", owner: owner)
+        let stated = Set(refused.hold.versions)
+        let others = earlier(key)?.hold.versions.filter { !stated.contains($0) } ?? []
+        hold = Hold(
+            host: Hold.otherHosts, program: "(programs past the limit of holds)", caller: refused.hold.caller,
+            callerKind: refused.hold.callerKind, followsAtOnce: false,
+            versions: Array((refused.hold.versions + others).prefix(HoldSecrets.versionsMax)))
+        lastCheck = Mutex((0, []))
+    }
+
+    private static func key(id: String, owner: String) -> UInt128 {
+        SHA256.hash(Array((id + owner).utf8).span.bytes).withUnsafeBytes { $0.loadUnaligned(as: UInt128.self) }
     }
 
     /// Returns the versions that the caller may still read.

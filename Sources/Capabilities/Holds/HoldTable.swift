@@ -2,7 +2,7 @@ internal import API
 internal import Secrets
 
 /// The newest statement of each hold that this node has received. A caller that reaches a limit is refused, and never
-/// displaces a hold.
+/// displaces a hold. Its refused holds count as one.
 struct HoldTable {
     static let holdsPerCallerMax = 25_000
     static let bytesPerCallerMax = 1 << 20
@@ -44,6 +44,11 @@ struct HoldTable {
         statements[statement.key] = previous
         count(1, previous)
         count(-1, statement)
+        if !statement.hold.versions.isEmpty {
+            let refused = HoldStatement(refused: statement) { statements[$0] }
+            count(1, refused)
+            count(-1, statements.updateValue(refused, forKey: refused.key))
+        }
         throw APIError(
             .throttling,
             "This caller has too many holds on this node. Try another node, or give each application its own token.")

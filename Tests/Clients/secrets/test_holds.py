@@ -222,6 +222,8 @@ def test_replicas_are_counted_and_a_caller_at_its_limit_displaces_nobody(tmp_pat
         assert [hold.send().json.get("__type") for hold in holds][::7] == [None, "ThrottlingException"]
         assert "celery" in [holder["program"] for holder in usage(server, arn)["holders"]]
         kept.state()
+        Hold(server, (arn, version), credentials=greedy, program="refused").send()
+        assert "(programs past the limit of holds)" in [holder["program"] for holder in usage(server, arn)["holders"]]
 
 
 @LONG
