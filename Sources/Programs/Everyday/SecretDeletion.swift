@@ -31,8 +31,9 @@ struct SecretDelete: AsyncParsableCommand {
                 ? "With --force, \(secret) and all its versions are deleted without recovery."
                 : "\(secret) would be deleted, and could be restored for \(recoveryDays) days."
             guard let holders else { return deletion }
-            return ([deletion + "\nThese running programs hold it, and will lack it at their next start:"] + holders)
-                .joined(separator: "\n  ")
+            let loss = recoveryDays == 0 ? " A rotation of the login in it may then not wait for its programs." : ""
+            let heading = "\nThese running programs hold it, and will lack it at their next start:"
+            return ([deletion + loss + heading] + holders).joined(separator: "\n  ")
         }
     }
 
