@@ -168,6 +168,10 @@ class Fleet(ReplicatedStore):
             self._iam.update_assume_role_policy(RoleName=folder(team), PolicyDocument=policy(trust))
         return self._roles
 
+    def client(self, service: str) -> Any:
+        """Returns a boto3 client with the root's key."""
+        return self._client(service, self._root.signer)
+
     def _client(self, service: str, signer: Signer) -> Any:
         return boto3.client(
             service,

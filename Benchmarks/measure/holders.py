@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import json
 import time
+import uuid
 from contextlib import ExitStack
 from pathlib import Path
 
+from support.functions import register
 from support.metrics import metrics
 from support.wire import Connection, tls_context
 
@@ -21,8 +24,6 @@ RENEWALS_PER_CONNECTION = 15
 CORE_PERCENT_GOAL = 10
 # Longer than the delay with which a node stores the last use of a role.
 SETTLE_SECONDS = 65
-# While a login rotates, each node lists all holders this often for its findings.
-LIST_SECONDS = 5
 WRITTEN = ("conclave_raft_commit_index", "conclave_audit_records_total")
 
 
@@ -65,11 +66,25 @@ def written(fleet: Fleet) -> list[float]:
     return [max(it[WRITTEN[0]] for it in samples), sum(it[WRITTEN[1]] for it in samples)]
 
 
+def schedule_rotation(fleet: Fleet) -> None:
+    """The nodes then list all holders from time to time, for their findings."""
+    secrets = fleet.client("secretsmanager")
+    login = {"engine": "postgres", "host": "db.example.org", "username": "app", "password": uuid.uuid4().hex}
+    secrets.create_secret(Name="login", SecretString=json.dumps(login))
+    secrets.rotate_secret(
+        SecretId="login",
+        RotationLambdaARN=register(fleet, "conclave.postgresql-single-user"),
+        RotationRules={"AutomaticallyAfterDays": 30},
+        RotateImmediately=False,
+    )
+
+
 def measure_holders(table: Table, place: Path, *, sizes: list[int], seconds: int) -> None:
     count = max(sizes)
     with ExitStack() as stack:
         fleet = Fleet("this build", place / "fleet", stack, None, TEAMS)
         fleet.renew_sessions(per_team=max(1, count // TEAMS))
+        schedule_rotation(fleet)
         raise_file_limit()
         holders = Holders(fleet, count, stack)
         wait_until_quiet(fleet.pids)
@@ -88,13 +103,12 @@ def measure_holders(table: Table, place: Path, *, sizes: list[int], seconds: int
         held_count = fleet.holder_count()
         query_milliseconds = 1000 * (cpu_seconds(fleet.pids) - used)
     assert held_count == count, f"the cluster knows {held_count} holders"
-    total = added + NODES * query_milliseconds / 10 / LIST_SECONDS
     table.add(
-        f"{count:,} holders add to three nodes, with their lists / renewals alone, % of a core",
-        f"{total:.1f} / {added:.1f}",
+        f"{count:,} holders add to three nodes, % of a core",
+        f"{added:.1f}",
         f"without holders: {idle:.1f}",
         goal=f"< {CORE_PERCENT_GOAL}",
-        met=total < CORE_PERCENT_GOAL,
+        met=added < CORE_PERCENT_GOAL,
     )
     table.add("… log entries / audit records", f"{entries:.0f} / {records:.0f}", goal="0", met=entries == records == 0)
     table.add("… one list of all holders, ms of processor time", f"{query_milliseconds:.0f}")

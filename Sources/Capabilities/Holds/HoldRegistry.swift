@@ -33,12 +33,14 @@ final class HoldRegistry: HoldSource {
 
     /// Leaves most of a link's room for requests to other work while thousands of programs start.
     private static let lookupsMax = 128
+    /// A list costs time for each hold. So a cached one lasts longer by its age limit for each this many.
+    private static let holdsPerCacheAge = 1_000
 
     let renewSeconds: Int
     private let member: ClusterMember
     private let table = Mutex(HoldTable())
     private let coverage: Mutex<Coverage>
-    private let cache = Mutex<(time: Instant, holds: ClusterHolds)?>(nil)
+    private let cache = Mutex<(time: Instant, ageFactor: Int, holds: ClusterHolds)?>(nil)
     private let lookupCount = Atomic(0)
 
     private var lifetime: Duration { .seconds(3 * renewSeconds) }
@@ -83,7 +85,7 @@ final class HoldRegistry: HoldSource {
 
     func holds(maxAge: Duration) async -> ClusterHolds {
         let now = Instant.now
-        if let cached = cache.withLock({ $0 }), now - cached.time < maxAge { return cached.holds }
+        if let cached = cache.withLock({ $0 }), now - cached.time < maxAge * cached.ageFactor { return cached.holds }
         let request = maxAge == .zero ? Request.allCurrent : .all
         async let peers = askPeers(ByteBuffer(integer: request.rawValue))
         let answers = await [localHolds(request, askedAt: now)] + peers
@@ -92,7 +94,8 @@ final class HoldRegistry: HoldSource {
             $0.header.isComplete && answeringNodes.isSuperset(of: $0.header.recentNodes)
         }
         let holds = ClusterHolds(NodeHolds.merge(answers), isComplete: isComplete && reachesMajority)
-        cache.withLock { if $0?.time ?? now <= now { $0 = (now, holds) } }
+        let ageFactor = 1 + answers.reduce(0) { $0 + $1.rows.count } / Self.holdsPerCacheAge
+        cache.withLock { if $0?.time ?? now <= now { $0 = (now, ageFactor, holds) } }
         return holds
     }
 
