@@ -1,11 +1,22 @@
 package import Crypto
 internal import Files
 internal import Glibc
+package import Synchronization
 
 /// Small text files that are not secret.
 package enum TextFile {
     /// Maximum file size to read, in bytes.
     private static let byteCountMax = 1 << 20
+
+    /// What was read from pipes and inherited descriptors, by path. They may deliver it only once, but a client reads
+    /// its CAs and its token again for each connection.
+    package static let singleUseContents = Mutex<[String: SecretBytes]>([:])
+
+    /// Whether the path names a descriptor of this process, as a shell's `<(command)` does.
+    package static func isDescriptor(_ path: String) -> Bool {
+        path == "/dev/stdin"
+            || ["/dev/fd/", "/proc/self/fd/"].contains { path.hasPrefix($0) && UInt(path.dropFirst($0.count)) != nil }
+    }
 
     /// - Throws: ``CommandFailure`` with the path and the reason.
     package static func read(_ path: String) throws(CommandFailure) -> String {
@@ -41,13 +52,25 @@ package enum TextFile {
 
     /// Reads the bytes of a file into memory that is wiped.
     package static func content(_ path: String) throws(CommandFailure) -> SecretBytes {
+        let earlier = singleUseContents.withLock { $0[path] }
+        if let earlier, isDescriptor(path) { return earlier }
+        // A named pipe may have a new writer, but do not wait for one.
+        let flags = O_RDONLY | O_CLOEXEC | (earlier == nil ? 0 : O_NONBLOCK)
         // Standard input from `kubectl exec -i` may be owned by root, and then cannot be reopened by path.
-        let descriptor = path == "/dev/stdin" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
+        let descriptor = path == "/dev/stdin" ? dup(STDIN_FILENO) : open(path, flags)
         guard descriptor >= 0 else {
+            if let earlier { return earlier }
             throw CommandFailure("cannot open '\(path)': \(String(cString: strerror(errno)))")
         }
         defer { close(descriptor) }
-        return try content(descriptor: descriptor, path)
+        if earlier != nil { _ = fcntl(descriptor, F_SETFL, 0) }
+        let bytes = try content(descriptor: descriptor, path)
+        if let earlier, bytes.count == 0 { return earlier }
+        var status = stat()
+        if isDescriptor(path) || fstat(descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFIFO {
+            singleUseContents.withLock { $0[path] = bytes }
+        }
+        return bytes
     }
 
     private static func content(descriptor: CInt, _ path: String) throws(CommandFailure) -> SecretBytes {

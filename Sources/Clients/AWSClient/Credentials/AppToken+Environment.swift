@@ -31,12 +31,16 @@ extension AppToken {
                 throw CommandFailure("\(variable) holds a token, not a path; use \(EnvironmentVariables.appToken)")
             }
             let origin = "the file '\(path.asOneLine)' (\(variable))"
-            // A pipe could be read only once, and opening it could wait for ever.
-            var status = stat()
-            guard stat(path, &status) == 0, access(path, R_OK) == 0 else {
-                throw CommandFailure("cannot read \(origin): \(String(cString: strerror(errno)))")
+            // Opening a named pipe could wait for ever.
+            if !TextFile.isDescriptor(path) {
+                var status = stat()
+                guard stat(path, &status) == 0, access(path, R_OK) == 0 else {
+                    throw CommandFailure("cannot read \(origin): \(String(cString: strerror(errno)))")
+                }
+                guard status.st_mode & S_IFMT == S_IFREG else {
+                    throw CommandFailure("\(origin) is not a regular file")
+                }
             }
-            guard status.st_mode & S_IFMT == S_IFREG else { throw CommandFailure("\(origin) is not a regular file") }
             let text = try TextFile.decode(try TextFile.content(path), named: origin)
             var token = try parse(text, origin: origin).get()
             token.file = path
