@@ -151,6 +151,14 @@ package struct RunCommand: AsyncParsableCommand {
         holder.setFollowsAtOnce(followsAtOnce)
         settings.onUse = { holder.hold($0.logins.versions.union($1.logins.versions)) }
         settings.onExit = holder.release
+        let detachHolder: @Sendable (SecretVariables, ProgramMark?) -> Void = { variables, mark in
+            do { try DetachedHolder.start(for: program, marked: mark, with: variables, client: holderClient) } catch {
+                logger.warning(
+                    "cannot start the process that holds the program's database login: \(error); run it in the foreground with --restart, or a rotation may lock it out"
+                )
+            }
+        }
+        settings.onDaemon = detachHolder
         let fetcher = VariableFetcher(
             selection: selection, program: program, rules: rules, connectionVariables: connection, client: client,
             holderClient: holderClient)
@@ -168,11 +176,10 @@ package struct RunCommand: AsyncParsableCommand {
                 "several sources set \(variables.layeredNames.sorted().joined(separator: ", ")); the last one wins")
         }
         guard let supervisor else {
-            do { try DetachedHolder.start(for: program, with: variables, client: holderClient) } catch {
-                logger.warning(
-                    "cannot start the process that holds the program's database login: \(error); use --restart, or a rotation may lock the program out"
-                )
-            }
+            let mark = variables.logins.versions.isEmpty ? nil : ProgramMark()
+            // The holder starts first, so it keeps the mark of an outer `run`, whose hold then lasts as long as its own.
+            detachHolder(variables, mark)
+            mark?.apply()
             throw program.replaceProcess(with: variables)
         }
         supervisor.setVariables(variables)

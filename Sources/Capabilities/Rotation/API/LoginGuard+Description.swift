@@ -24,11 +24,13 @@ extension LoginGuard: LoginDescriber {
             else { continue }
             hadPassword = try call.comparableValue(selector, of: record) != nil
         }
+        let isAtLimit = passwordDigest != nil && record.versions.count >= StateLimits.versionsPerSecretMax
         return ClosureOutput { [hadPassword] json in
             json.member("Form", shape.form.rawValue)
             if shape.form != .password { json.member("Sources", shape.sources.description) }
             json.member("Alternates", alternates)
             if hadPassword { json.member("HadPassword", true) }
+            if isAtLimit { json.member("AtVersionLimit", true) }
         }
     }
 }

@@ -64,6 +64,12 @@ extension RotationPlanner {
         }
         if result.status != .refused { reportHolders() }
         guard result.status == .ready else { return }
+        let name = result.arn.secretKey.name.rawValue
+        if situation.boundLogin == nil, !LoginDetection.mayBeLogin(value, named: name) {
+            result.notes.append(
+                "Programs that are running now may not hold this login, since its name does not suggest a password. "
+                    + "Restart them after the first rotation. To list the readers, run: conclave secret usage \(name)")
+        }
         result.notes.append(
             "The search for copies covers this account's secrets and parameters in this region, and no file or other system."
                 + (use.unsearchedCount == 0 ? "" : " The node could not decrypt \(use.unsearchedCount) of them."))

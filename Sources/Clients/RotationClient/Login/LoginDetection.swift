@@ -6,25 +6,27 @@ internal import ValueScanning
 package enum LoginDetection {
     private static let databases = Vocabulary("db database datasource sql rds pg pgbouncer")
     private static let credentials = Vocabulary("pass pwd secret auth cred login token")
-    /// How the part of a name before `PASSWORD` ends if no database can be meant.
+    /// The words that stand before `PASSWORD` in a name if no database is meant.
     private static let otherServices = """
-        smtp mail mailer emailhost imap ldap ldapbind ftp ssh amqp rabbitmq mqtt kafka sasl registry docker basicauth \
-        key keystore truststore cert pfx
+        smtp mail email gmail mailer emailhost imap ldap ldapbind ftp sftp ssh amqp rabbitmq mqtt kafka sasl registry \
+        docker basicauth key keystore truststore cert pfx
         """.split(separator: " ")
 
     /// - Parameter name: The name of a secret, parameter, variable or file. A member follows its secret after a slash.
     package static func mayBeLogin(_ value: SecretBytes, named name: String) -> Bool {
         guard let members = NamedValues(membersOf: value) else { return isLoginText(value.trimmed, named: name) }
-        if namesEngine(value) { return true }
+        if !passwordsBesideEngine(among: members).isEmpty { return true }
         return members.names.contains { member in
             members[member].map { isLoginText($0.trimmed, named: "\(name)/\(member)") } == true
         }
     }
 
-    /// Whether the value is a JSON login with a database's engine. That counts more than a name like `mail`.
-    package static func namesEngine(_ value: SecretBytes) -> Bool {
-        guard let members = NamedValues(membersOf: value), members["password"] != nil else { return false }
-        return members["engine"].flatMap { LoginEngine(mentionedIn: $0.unwipedString) } != nil
+    /// Returns the names of the passwords whose siblings show a set-up the database's engine, by a setting, a URL or a
+    /// port. That counts more than a name like `mail`.
+    package static func passwordsBesideEngine(among values: NamedValues) -> [String] {
+        LoginSources.logins(in: values).compactMap {
+            (try? $0.parts(in: values))?.engine == nil ? nil : $0.names[.password]
+        }
     }
 
     /// Whether `part` stands where a template's result has a database's password.
@@ -47,9 +49,13 @@ package enum LoginDetection {
         }
         // Laravel writes `null` for no password.
         guard text.count > 0, !text.hasSameBytes(as: SecretBytes(utf8: "null")) else { return false }
-        if let service = LoginSources.prefix(ofPassword: name.filter { $0 != "/" }) {
-            guard !name.lowercased().hasSuffix("bypass") else { return false }
-            return service.hasSuffix("valkey") || !otherServices.contains { service.hasSuffix($0) }
+        if LoginSources.isNamedLikePassword(name) {
+            // Only whole words count, since `hockey` is no key.
+            let words = Array(name.split(separator: "/").joined(separator: "_").utf8).withUnsafeBytes { bytes in
+                SettingNames.words(in: bytes).map { String(decoding: $0, as: UTF8.self) }
+            }
+            let services = words.indices.compactMap { LoginSources.prefix(ofPassword: words[$0...].joined()) }
+            return !name.lowercased().hasSuffix("bypass") && !services.contains { otherServices.contains($0[...]) }
         }
         // Names like `DB_PASSWORD_RO`, `REDIS_AUTH` and `orders-db`.
         return Array((name.split(separator: "/").last ?? "").utf8).withUnsafeBytes { leaf in

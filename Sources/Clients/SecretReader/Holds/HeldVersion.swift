@@ -25,8 +25,10 @@ extension FetchedVersion {
         {
             return true
         }
-        return LoginDetection.mayBeLogin(part, named: name + (member.map { "/" + $0 } ?? ""))
-            || member == "password" && LoginDetection.namesEngine(value.bytes)
+        if LoginDetection.mayBeLogin(part, named: name + (member.map { "/" + $0 } ?? "")) { return true }
+        guard let member, LoginSources.isNamedLikePassword(member), let members = NamedValues(membersOf: value.bytes)
+        else { return false }
+        return LoginDetection.passwordsBesideEngine(among: members).contains(member)
     }
 }
 

@@ -53,13 +53,16 @@ extension FetchedVersions {
 
 extension APIClient {
     /// Asks whether any version of a rotating secret has this password. Sends only its digest.
-    package func secret(_ arn: String, hadPassword password: SecretBytes) async throws(ClientFailure) -> Bool {
+    ///
+    /// - Returns: Nil if no stored version has it, but older ones may have been deleted.
+    package func secret(_ arn: String, hadPassword password: SecretBytes) async throws(ClientFailure) -> Bool? {
         let answer = try await call("GetSecretValue") { json in
             json.member("SecretId", arn)
             json.member("VersionStage", VersionPlan.currentLabel)
             json.member("CheckLogin", true)
             json.member("PasswordDigest", SHA256.hash(password.bytes).hex)
         }.successBody()
-        return answer["RotatingLogin"]?["HadPassword"] != nil
+        if answer["RotatingLogin"]?["HadPassword"] != nil { return true }
+        return answer["RotatingLogin"]?["AtVersionLimit"] == nil ? false : nil
     }
 }

@@ -8,7 +8,7 @@ internal import SecretReader
 internal import ValueScanning
 
 /// Brings inherited copies of a rotating login up to date. A copy has the login's server and user, and a password that
-/// one of its versions has. Any other value was set on purpose.
+/// one of its versions has, or that a deleted one may have had. Any other value was set on purpose.
 struct InheritedLogins {
     let versions: FetchedVersions
     let client: APIClient
@@ -21,7 +21,7 @@ struct InheritedLogins {
             // The login may move to another server, after which its copy could no longer be recognized.
             if followedNames.contains(name) {
                 try variables.follow(name, with: entry.value)
-            } else if let value = try await currentValue(of: inherited, named: name, entry, among: variables) {
+            } else if let value = try await currentValue(of: inherited, named: name, entry, among: &variables) {
                 try variables.follow(name, with: value)
             }
         }
@@ -37,7 +37,8 @@ struct InheritedLogins {
 
     /// Returns nil unless `inherited` is a copy of the login from which `entry` has its password.
     private func currentValue(
-        of inherited: SecretBytes, named name: String, _ entry: SecretVariables.Entry, among variables: SecretVariables
+        of inherited: SecretBytes, named name: String, _ entry: SecretVariables.Entry,
+        among variables: inout SecretVariables
     ) async throws(ClientFailure) -> SecretBytes? {
         for version in versions.distinctVersions(of: entry.references) {
             guard let own = version.rotatingValue?.shape,
@@ -45,7 +46,7 @@ struct InheritedLogins {
             else { continue }
             let isWhole = own.form != .password && entry.value.hasSameBytes(as: version.value.bytes)
             let shape = isWhole ? own : LoginShape(form: .url)
-            var (found, current) = (SecretBytes?.none, entry.value)
+            var (found, current, isServerKnown) = (SecretBytes?.none, entry.value, true)
             if shape.credentials(in: entry.value)?.password.hasSameBytes(as: password) == true {
                 guard shape.loginChange(from: entry.value, to: inherited) ?? .password == .password else { continue }
                 // The copy may name another database of the server, such as that of the tests.
@@ -53,10 +54,20 @@ struct InheritedLogins {
                 found = shape.credentials(in: inherited)?.password
             } else if !variables.hasOwnServerOrUser(beside: name) {
                 found = inherited.part(inPlaceOf: password, in: entry.value)
+                // A password alone may be for any server.
+                isServerKnown =
+                    entry.value.trimmed.count > password.count || !variables.loginNames(beside: name, [.host]).isEmpty
             }
             guard let found else { continue }
             if found.hasSameBytes(as: password) { return current }
-            if try await client.secret(version.arn, hadPassword: found) { return current }
+            let hadPassword = try await client.secret(version.arn, hadPassword: found)
+            guard hadPassword ?? isServerKnown else { continue }
+            if hadPassword == nil {
+                variables.warnings.append(
+                    ("replaced the password in your \(name), which may be from a deleted version of \(version.name); "
+                        + "unset \(name), or to keep it, put env \(name)=... before the program").asOneLine)
+            }
+            return current
         }
         return nil
     }

@@ -114,15 +114,18 @@ extension SecretVariables {
 
     /// The secrets from which the passwords, users and hosts come.
     var loginARNs: [String] {
-        let stored = NamedValues(winners.map { ($0.key, $0.value.value) })
+        let stored = storedValues
         return stored.names.filter(LoginSources.isNamedLikePassword)
             .flatMap { LoginSources(password: $0, among: stored).names.values }.flatMap {
                 winners[$0]?.sourceARNs ?? []
             }
     }
 
-    private func loginNames(beside password: String, _ parts: [LoginSources.Part]) -> [String] {
-        let names = LoginSources(password: password, among: NamedValues(winners.map { ($0.key, $0.value.value) })).names
+    /// The value that each variable has unless an inherited one wins.
+    var storedValues: NamedValues { NamedValues(winners.map { ($0.key, $0.value.value) }) }
+
+    func loginNames(beside password: String, _ parts: [LoginSources.Part]) -> [String] {
+        let names = LoginSources(password: password, among: storedValues).names
         return parts.compactMap { names[$0] }
     }
 }

@@ -1,6 +1,7 @@
 internal import AgentConfig
 internal import CommandLine
 internal import Crypto
+internal import RotationClient
 internal import SecretReader
 internal import ValueScanning
 
@@ -21,11 +22,14 @@ extension HeldLogins {
         of variables: SecretVariables, in fetched: FetchedVersions, earlier: HeldLogins?,
         environment: () -> [SecretBytes]
     ) {
+        let passwords = LoginDetection.passwordsBesideEngine(among: variables.storedValues)
         for (name, entry) in variables.offers {
             guard let reference = entry.references.first else { continue }
             var versions: Set<HeldVersion> = []
-            if [.member, .loginMember].contains(entry.kind) {
-                if let version = try? fetched.version(of: reference), version.hasLogin(entry.value, in: entry.name) {
+            if passwords.contains(name) || [.member, .loginMember].contains(entry.kind) {
+                if let version = try? fetched.version(of: reference),
+                    passwords.contains(name) || version.hasLogin(entry.value, in: entry.name)
+                {
                     versions = [HeldVersion(version, from: reference)]
                 }
             } else {

@@ -25,15 +25,19 @@ struct Descendant {
     var pid: pid_t { id.pid }
     var isChild: Bool { parent == getpid() }
 
-    /// Returns all descendants, each after its parent. Empty if /proc is missing or belongs to another PID namespace.
-    ///
-    /// - Parameter isExcluded: Selects processes to leave out, along with their own descendants.
-    static func all(excluding isExcluded: (Descendant) -> Bool = { _ in false }) -> [Descendant] {
+    /// All processes, also those that are no descendants. Empty if /proc is missing or belongs to another PID namespace.
+    static var systemPIDs: [pid_t] {
         guard (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self")) == String(getpid()) else {
             return []
         }
-        let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
-        var byParent = Dictionary(grouping: names.compactMap { pid_t($0).flatMap(Descendant.init) }, by: \.parent)
+        return ((try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []).compactMap { pid_t($0) }
+    }
+
+    /// Returns all descendants, each after its parent.
+    ///
+    /// - Parameter isExcluded: Selects processes to leave out, along with their own descendants.
+    static func all(excluding isExcluded: (Descendant) -> Bool = { _ in false }) -> [Descendant] {
+        var byParent = Dictionary(grouping: systemPIDs.compactMap { Descendant($0) }, by: \.parent)
         var descendants: [Descendant] = []
         var parents = [getpid()]
         while let parent = parents.popLast() {
@@ -68,12 +72,12 @@ struct Descendant {
         return names.compactMap { try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/\(pid)/fd/\($0)") }
     }
 
-    /// The listening TCP sockets, named as in ``openFiles``.
-    static var tcpListeners: Set<String> {
+    /// The listening TCP sockets, named as in ``openFiles``, and whether a connection waits to be accepted.
+    static var tcpListeners: [(name: String, hasWaitingClient: Bool)] {
         let lines = ["net/tcp", "net/tcp6"].flatMap { read($0, of: getpid()).split(separator: "\n") }
-        // The fourth column is the state, and the tenth the inode (proc_net(5)).
+        // The fourth column is the state, the fifth ends with the queue's length, and the tenth is the inode (proc_net(5)).
         let rows = lines.lazy.map { $0.split(separator: " ") }.filter { $0.count > 9 && $0[3] == "0A" }
-        return Set(rows.map { "socket:[\($0[9])]" })
+        return rows.map { (name: "socket:[\($0[9])]", hasWaitingClient: !$0[4].hasSuffix(":00000000")) }
     }
 
     /// Whether the process has a handler for the signal, or blocks it as users of signalfd(2) do.
@@ -82,8 +86,8 @@ struct Descendant {
     func ignores(_ signal: CInt) -> Bool { contains(signal, inMasks: ["SigIgn:"]) }
 
     /// The hard limit on file locks. Nil if /proc does not show it.
-    var fileLockLimit: UInt64? {
-        let line = Self.read("limits", of: pid).split(separator: "\n").first { $0.hasPrefix("Max file locks") }
+    static func fileLockLimit(of pid: pid_t) -> UInt64? {
+        let line = read("limits", of: pid).split(separator: "\n").first { $0.hasPrefix("Max file locks") }
         return line?.split(separator: " ").dropFirst(4).first.map { UInt64($0) ?? .max }
     }
 

@@ -22,31 +22,43 @@ struct ProgramProcesses {
     /// Processes that are left alone: the signal witness, those inherited from a script that exec'd this process, and
     /// those that this process may not signal.
     private var ignored = Set(Descendant.all().map(\.id))
-    /// Nil if no process was inherited, so that every orphan is the program's.
-    private let mark: ProgramMark?
+    /// If false, every orphan is the program's.
+    private let hasInheritedProcesses: Bool
+    /// Nil until it is needed, so that most programs inherit their limits unchanged.
+    private(set) var mark: ProgramMark?
     /// The last signal with which each process was asked to exit.
     private var stopRequests: [Descendant.ID: CInt] = [:]
 
     init(witness: pid_t, signalsMainOnly: Bool, logger: Logger) {
         self.signalsMainOnly = signalsMainOnly
         self.logger = logger
-        mark = ignored.allSatisfy { $0.pid == witness } ? nil : ProgramMark()
+        hasInheritedProcesses = ignored.contains { $0.pid != witness }
+        if hasInheritedProcesses { markNewProcesses() }
     }
+
+    mutating func markNewProcesses() { mark = mark ?? ProgramMark()?.apply() }
 
     private var all: [Descendant] { Descendant.all(excluding: isLeftAlone) }
 
     private func isLeftAlone(_ process: Descendant) -> Bool {
         if ignored.contains(process.id) { return true }
         let isUnknownOrphan = process.isChild && process.pid != mainPID && stopRequests[process.id] == nil
-        return isUnknownOrphan && mark?.isMissing(from: process) == true
+        return hasInheritedProcesses && isUnknownOrphan && mark?.isMissing(from: process) == true
     }
 
     func contains(_ pid: pid_t) -> Bool {
         pid == mainPID || stopRequests.keys.contains { $0.pid == pid } || all.contains { $0.pid == pid }
     }
 
-    /// Whether clients may be waiting for the program.
-    var isServer: Bool { !Descendant.tcpListeners.isDisjoint(with: all.flatMap(\.openFiles)) }
+    /// The TCP sockets on which the program listens.
+    var listeners: Set<String> { Set(Descendant.tcpListeners.map(\.name)).intersection(all.flatMap(\.openFiles)) }
+
+    /// Whether the program still accepts connections on all of these sockets, so that no client waits for its successor.
+    func isServing(_ sockets: Set<String>) -> Bool {
+        sockets.isEmpty
+            || sockets.isSubset(of: listeners)
+                && !Descendant.tcpListeners.contains { $0.hasWaitingClient && sockets.contains($0.name) }
+    }
 
     /// Whether a process that handles SIGTERM is still running, as a worker does until its jobs are done.
     var isStoppingInOrder: Bool {
@@ -127,9 +139,9 @@ struct ProgramProcesses {
         for process in targets {
             // A wrapper's handler may or may not pass the signal on. A paused child gets it once either way. A shell
             // with job control, whose children have groups of their own, would notice the pause.
-            let mayPassOn = ![SIGTSTP, SIGCONT].contains(signal) && process.handles(signal) && process.isWrapper
+            let mayForwardSignal = ![SIGTSTP, SIGCONT].contains(signal) && process.handles(signal) && process.isWrapper
             let children = targets.filter {
-                mayPassOn && $0.parent == process.pid && $0.group == process.group && $0.state != "T"
+                mayForwardSignal && $0.parent == process.pid && $0.group == process.group && $0.state != "T"
                     && $0.handles(signal)
             }
             for child in children where paused.insert(child.pid).inserted { child.pause() }

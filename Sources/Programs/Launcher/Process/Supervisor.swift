@@ -21,6 +21,8 @@ final class Supervisor: Sendable {
         var masksOutput: Bool
         /// Receives the variables that any process of the program may still have, and those of its next start.
         var onUse: @Sendable (_ running: SecretVariables, _ next: SecretVariables) -> Void = { _, _ in }
+        /// Runs before `onExit` if the program has left marked processes running, and receives their variables.
+        var onDaemon: @Sendable (SecretVariables, ProgramMark) -> Void = { _, _ in }
         /// Runs just before this process exits.
         var onExit: @Sendable () -> Void = {}
     }

@@ -11,8 +11,8 @@ struct SupervisorState {
     /// The wait for the program's processes to exit, before a restart or before this process exits.
     private struct Shutdown {
         let signal: CInt
-        /// False for a server, whose clients would wait for as long as it hangs.
-        let mayFinishJobs: Bool
+        /// The program's sockets at the start. It may finish its jobs only while it serves their clients.
+        let listeners: Set<String>
         let start = ContinuousClock.now
         /// The grace period counts from the last time that the program was seen to wait for a job.
         var graceStart = ContinuousClock.now
@@ -126,7 +126,7 @@ struct SupervisorState {
                     return exitAfterOutput(as: termination)
                 }
                 isTerminating = true
-                shutdown = Shutdown(signal: SIGTERM, mayFinishJobs: !processes.isServer)
+                shutdown = Shutdown(signal: SIGTERM, listeners: processes.listeners)
             }
             shutdown?.termination = termination
         }
@@ -160,7 +160,7 @@ struct SupervisorState {
                 "secrets changed; restarting the program",
                 metadata: ["variables": "\(changedNames.joined(separator: ", "))"]
             )
-            shutdown = Shutdown(signal: settings.stopSignal, mayFinishJobs: !processes.isServer, isSignalAhead: true)
+            shutdown = Shutdown(signal: settings.stopSignal, listeners: processes.listeners, isSignalAhead: true)
             processes.requestStop(with: settings.stopSignal)
         }
         guard let termination = continueShutdown() else { return }
@@ -187,7 +187,7 @@ struct SupervisorState {
     /// - Returns: How the main process exited, once all have exited.
     private mutating func continueShutdown() -> ProcessExit? {
         guard var shutdown else { return nil }
-        if shutdown.mayFinishJobs, processes.isStoppingInOrder { shutdown.graceStart = .now }
+        if processes.isStoppingInOrder, processes.isServing(shutdown.listeners) { shutdown.graceStart = .now }
         let deadline = min(shutdown.graceStart + settings.gracePeriod, shutdown.start + settings.workerGracePeriod)
         guard deadline > .now else { return processes.killAll() ? shutdown.termination : nil }
         if !shutdown.isExtended, shutdown.start + settings.gracePeriod + .seconds(1) < .now {
@@ -201,6 +201,7 @@ struct SupervisorState {
 
     private mutating func start(with desiredVariables: SecretVariables) {
         settings.onUse(desiredVariables, desiredVariables)
+        if !desiredVariables.logins.versions.isEmpty { processes.markNewProcesses() }
         do {
             let pipes = try output?.open(masking: desiredVariables) ?? [:]
             processes.mainPID = try program.start(
@@ -220,6 +221,9 @@ struct SupervisorState {
 
     /// Exits the way the program did. Skips libraries' exit handlers, since other threads still use those libraries.
     private func terminate(as termination: ProcessExit) -> Never {
+        if let currentVariables, let mark = processes.mark, mark.findProcess() != nil {
+            settings.onDaemon(currentVariables, mark)
+        }
         settings.onExit()
         signals.stopWitness()
         notifications?.removeSocketFile()
