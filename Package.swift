@@ -204,7 +204,7 @@ let package = Package(
             module("Regions", on: ["AccessRequests", "Audit", "Recovery"], unoptimized),
             module("SecretsManager", on: ["Replicas"]),
             module("ParameterStore", on: ["CPCRE2", "Secrets"]),
-            module("Watch", on: ["Operator"], small),
+            module("Watch", on: ["KMS"], small),
             module("Holds", on: ["ParameterStore"], small),
             module("Audit", on: ["ParameterStore", "S3"], small),
             module("Backups", on: ["ParameterStore", "Replicas", "S3", "Seals"], small),

@@ -24,7 +24,7 @@ struct WatchSet: Sendable {
     var byteCount: Int { kinds.reduce(0) { $0 + $1.byteCount } }
 
     func hasOutdatedRights(_ permissions: CallerPermissions, _ call: Call) -> Bool {
-        rights != nil && rights != permissions.fingerprint(at: call.now)
+        rights != nil && rights != call.rightsFingerprint(permissions)
     }
 }
 
@@ -122,6 +122,12 @@ struct VisibleChanges: Sendable {
 }
 
 extension Call {
+    func rightsFingerprint(_ permissions: CallerPermissions) -> String {
+        let keys = services.state.component(WatcherRegistry.self).keyRights
+        return permissions.fingerprint(at: now)
+            + keys.fingerprint(for: permissions.caller, in: store, services.state.applier)
+    }
+
     /// Returns the caller's current permissions.
     ///
     /// - Throws: UnrecognizedClientException if the caller no longer exists; AccessDeniedException if a policy denies

@@ -70,7 +70,7 @@ enum WatchSecrets<Main: WatchKindProvider>: Operation {
                 let current = changes.mustReadAgain && watchSet.rights != nil ? try? call.watchPermissions() : nil
                 return Output(
                     changes: changes, cursor: cursorCodec.cursor(at: changes.position, now: call.now), scope: scope,
-                    rights: current?.fingerprint(at: call.now))
+                    rights: current.map(call.rightsFingerprint))
             }
             guard let cursor, let position = try cursorCodec.index(of: cursor, now: call.now), position <= appliedIndex
             else { return .now(output(VisibleChanges(position: appliedIndex, mustReadAgain: true), call)) }

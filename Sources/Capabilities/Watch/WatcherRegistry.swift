@@ -11,6 +11,7 @@ final class WatcherRegistry: Component {
     /// the read timeout.
     private static let barrierWaitSecondsMax = 5
 
+    let keyRights = KeyRights()
     private let feed: ChangeFeed
     private let log: any ReplicatedLog
     private let watchers = Mutex<[ObjectIdentifier: (watcher: Watcher, expiry: NIODeadline)]>([:])
