@@ -59,6 +59,7 @@ package struct RotationCapability: SimpleCapability {
 
     package func serve(_ services: Services) -> [any LeaderTask] {
         gate.storage.withLock { $0 = services.state.rotationGate }
+        rotationFindings.loginUses.withLock { $0 = services.state.loginUses }
         return [
             RotationScheduler(
                 logger: node.logger, gate: gate.current, dailyChecks: rotationFindings.dailyChecks,

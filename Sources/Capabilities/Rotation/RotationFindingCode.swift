@@ -54,7 +54,8 @@ package enum RotationFindingCode: String, FindingCode {
                 .warning, fixTouches: .production, concernsStandby: false,
                 meaning: """
                     The cluster still owes a rotation that ends a login [after a leak](docs/use/databases.md#after-a-leak), \
-                    an offboarding or an approved access. Until then, that login works.
+                    an offboarding or an approved access. Until then, that login works. The finding names the programs \
+                    that hold it. A replica of the secret reports it too.
                     """,
                 fix: """
                     `conclave secret rotate SECRET --end-previous --resume` names what the rotation waits for, and with \

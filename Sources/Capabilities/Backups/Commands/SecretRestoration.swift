@@ -140,6 +140,12 @@ final class SecretRestoration {
             if let login = rotation.boundLogin {
                 try writes.submit(.rotation(secretReference, .bindLogin(login, function: rotation.function)))
             }
+            if let ending = rotation.ending, ending.isOwed {
+                let request = LoginEnding.Request(
+                    oldLogin: ending.oldLogin == .pending ? .pending : nil, leavers: ending.leavers)
+                try writes.submit(
+                    .rotation(secretReference, .rotate(function: rotation.function, nil, .ending(request))))
+            }
             try writes.submit(.rotation(secretReference, .cancel))
         }
         do {

@@ -378,6 +378,8 @@ extension RotationSettings {
     fileprivate var withoutRegion: RotationSettings {
         var settings = self
         settings.function = ARN(function).map { "\($0.account):\($0.resource)" } ?? function
+        // A request to end a login is no setting, and no undo ends it.
+        settings.ending = nil
         return settings
     }
 }

@@ -3,8 +3,8 @@ internal import State
 
 /// Sorts the differences between the restored state and the later one into the lists.
 extension UndoneChanges {
-    /// The attributes of a secret or parameter, besides its policy, that decide who may read it.
-    private static let accessAttributes = ["KMS key", "tags", "type", "withheld values"]
+    /// The attributes of a secret or parameter, besides its policy, that decide who may read or use it.
+    private static let accessAttributes = ["KMS key", "request to end a login", "tags", "type", "withheld values"]
 
     mutating func add(_ states: StateComparison) throws {
         var accessKeys = AccessKeyComparison()

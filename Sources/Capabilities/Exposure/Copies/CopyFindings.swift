@@ -12,7 +12,6 @@ enum CopyFindingCode: String, FindingCode {
     case rotationHasCopies = "rotation-has-copies"
     case loginCopied = "login-copied"
     case rotationHeld = "rotation-held"
-    case loginHeld = "login-held"
 
     static let topic = RotationFindingCode.topic
 
@@ -45,17 +44,10 @@ enum CopyFindingCode: String, FindingCode {
                     login](docs/reference/rotation.md#holders) which it would end.
                     """,
                 fix: """
-                    Restart the programs that `conclave secret rotate SECRET --dry-run` names. With one database \
+                    Restart the programs that the finding names. With one database \
                     user, run them under `conclave run --restart` without jitter, and give an agent a reload action. A \
                     login in one secret can instead alternate between two users, with `--admin`.
                     """)
-        case .loginHeld:
-            FindingEntry(
-                .warning, fixTouches: .production, concernsStandby: false,
-                meaning: """
-                    Names the hosts and programs that `rotation-held` or `rotation-lockout` counts. Only operators see it.
-                    """,
-                fix: "As for that finding.")
         }
     }
 }

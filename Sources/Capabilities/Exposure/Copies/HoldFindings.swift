@@ -5,8 +5,20 @@ internal import Secrets
 internal import State
 
 extension AccountValues.Search {
-    /// Reports the programs that are locked out, and those for which a due rotation waits. Whoever may describe the
-    /// secret gets a count, and only operators get the hosts.
+    /// Returns the use without the holders that could confirm a guessed password.
+    func toldUse(with holds: ClusterHolds) -> LoginUse {
+        var told = use
+        told.addHolders(from: holds)
+        told.keepHolders { $0.arn == owner?.description || use.hasPassedCheck && !$0.isGuessable }
+        return told
+    }
+
+    func awaitedHolders(in use: LoginUse, at now: Timestamp) -> [LoginHolder] {
+        dueAt.map { $0 <= now } == true ? use.dependants(for: use.purpose).holders : []
+    }
+
+    /// Reports the programs that are locked out, and those for which a scheduled rotation waits; `old-login-works`
+    /// names those for which an ending waits. If no holder may be told, only operators see the finding.
     func holdFindings(_ holds: ClusterHolds, at now: Timestamp) -> [Finding] {
         let isDue = dueAt.map { $0 <= now } == true
         guard let owner, isDue || use.heldVersions.values.joined().contains(where: { $0.age == .ended }) else {
@@ -14,44 +26,33 @@ extension AccountValues.Search {
         }
         var all = use
         all.addHolders(from: holds)
-        var counted = all
-        counted.keepHolders { $0.arn == owner.description || use.hasPassedCheck && !$0.isGuessable }
-        let name = owner.name.rawValue
-        return [true, false].flatMap { isLockout -> [Finding] in
+        let (told, name) = (toldUse(with: holds), owner.name.rawValue)
+        let remedy =
+            use.ending == .current
+            ? "Run each under 'conclave run --restart' without jitter, and give an agent a reload signal or command. "
+                + "A login in one secret, such as a URL, can instead alternate between two users: "
+                + "'conclave secret rotate \(name) --admin SECRET'."
+            : "Restart each. Under 'conclave run --restart', that happens by itself."
+        return [true, false].compactMap { isLockout -> Finding? in
             func holders(in use: LoginUse) -> [LoginHolder] {
                 // Until the new password has worked, the one before it may be what the database accepts.
                 isLockout
-                    ? use.holders.filter { use.hasPassedCheck && $0.has(.ended) }
-                    : isDue ? use.dependants(for: use.purpose).holders : []
+                    ? use.holders.filter { use.hasPassedCheck && $0.has(.ended) } : awaitedHolders(in: use, at: now)
             }
-            func finding(_ code: any FindingCode, _ holders: [LoginHolder], namesHolders: Bool) -> Finding? {
-                guard !holders.isEmpty else { return nil }
-                let programs = namesHolders ? holders.summary : holders.processCount.counted("running program")
-                let remedy =
-                    use.ending == .current
-                    ? "Run each under 'conclave run --restart' without jitter, and give an agent a reload signal or command. "
-                        + "A login in one secret, such as a URL, can instead alternate between two users: "
-                        + "'conclave secret rotate \(name) --admin SECRET'."
-                    : "Restart each. Under 'conclave run --restart', that happens by itself."
-                return Finding(
-                    code, subject: namesHolders ? "\(isLockout ? "ended login" : "login") of \(owner)" : "\(owner)",
-                    owner: namesHolders ? .cluster : .secret(owner.account, arn: "\(owner)"),
-                    text: isLockout
-                        ? "A login of \(name) that no longer works is still held by \(programs)."
-                        : "The rotation of \(name) waits, since it would end the login of \(programs). It then starts by itself.",
-                    advice: (isLockout ? "Restart each." : remedy)
-                        + (namesHolders ? "" : " To list them: conclave secret rotate \(name) --dry-run"),
-                    // Such a program is restarting already.
-                    gracePeriod: .seconds(holders.allSatisfy(\.hold.followsAtOnce) ? 15 : 0),
-                    isConfidential: namesHolders)
-            }
-            return [
-                finding(
-                    isLockout ? RotationFindingCode.rotationLockout : CopyFindingCode.rotationHeld,
-                    holders(in: counted),
-                    namesHolders: false),
-                finding(CopyFindingCode.loginHeld, holders(in: all), namesHolders: true),
-            ].compactMap { $0 }
+            let isTold = !holders(in: told).isEmpty
+            let named = holders(in: isTold ? told : all)
+            guard !named.isEmpty, isLockout || !isTold || use.purpose == .schedule else { return nil }
+            let code: any FindingCode = isLockout ? RotationFindingCode.rotationLockout : CopyFindingCode.rotationHeld
+            return Finding(
+                code, subject: isTold ? "\(owner)" : "login of \(owner)",
+                owner: isTold ? .secret(owner.account, arn: "\(owner)") : .cluster,
+                text: isLockout
+                    ? "A login of \(name) that no longer works is still held by \(named.summary)."
+                    : "The rotation of \(name) waits, since it would end the login of \(named.summary). It then starts by itself.",
+                advice: (isLockout ? "Restart each." : remedy)
+                    + " To list them: conclave secret rotate \(name) --dry-run",
+                // Such a program is restarting already.
+                gracePeriod: .seconds(named.allSatisfy(\.hold.followsAtOnce) ? 15 : 0), isConfidential: !isTold)
         }
     }
 }

@@ -2,12 +2,14 @@ internal import API
 internal import AuditRecords
 internal import ByteCodec
 internal import LMDB
+internal import Node
 internal import ParameterStore
 internal import Rotation
 internal import RotationClient
 internal import Secrets
 internal import State
 internal import Synchronization
+internal import Telemetry
 
 /// Keeps the ``AccountValues`` of the accounts that rotate a login, or have planned to, in step with the state. A node
 /// without such an account reads nothing, and tracks no writes. Thread-safe.
@@ -83,6 +85,11 @@ final class LoginUseIndex: LoginUseSource {
             $0 = searches ?? $0
             return $0
         }.map(markingDeniedFollowers)
+    }
+
+    func awaitedHolders(ofSecret arn: String) -> [LoginHolder] {
+        guard let search = lastSearches.withLock({ $0.first { $0.owner?.description == arn } }) else { return [] }
+        return search.awaitedHolders(in: search.toldUse(with: recentHolds.withLock { $0 }), at: WallClock.now)
     }
 
     func authorizeRead(of copy: PasswordCopy, _ call: Call) -> Bool {

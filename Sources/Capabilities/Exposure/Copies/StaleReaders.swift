@@ -9,13 +9,15 @@ internal import Secrets
 internal import State
 internal import Synchronization
 
-/// Searches the audit trail for readers of a previous login. The trail can show only that a reader has not moved, so
-/// missing records delay nothing. Thread-safe.
+/// Searches the audit trail for readers of a previous login. Thread-safe.
 final class StaleReaders: StaleReaderSource {
     /// The scheduler and waiting commands ask every second.
     private static let cacheTime = Duration.seconds(2)
     /// Whoever makes one of these calls speaks through holds, or operates the rotation.
     private static let exemptingActions = ["HoldSecrets", "PlanRotation", "RotateSecret"]
+
+    /// Stands for the readers that missing records may hide.
+    private static let unknownReaders = "readers that the audit trail cannot show"
 
     private let node: NodeContext
     private let cache = Mutex<[UInt64: (rotatedAt: Timestamp, until: ContinuousClock.Instant, readers: [String])]>([:])
@@ -26,11 +28,10 @@ final class StaleReaders: StaleReaderSource {
 
     func readers(after rotation: RecentRotation) async -> [String] {
         let (number, rotatedAt) = (rotation.records[0].number, rotation.period.upperBound)
-        guard let services = try? node.services(),
-            services.now() < rotatedAt.adding(milliseconds: 2 * services.graceMilliseconds)
-        else { return [] }
+        guard let services = try? node.services() else { return [Self.unknownReaders] }
+        guard services.now() < rotatedAt.adding(milliseconds: 2 * services.graceMilliseconds) else { return [] }
         if let cached = cache.withLock({ $0[number] }), cached.rotatedAt == rotatedAt { return cached.readers }
-        let readers = (try? await search(rotation, services)) ?? []
+        let readers = (try? await search(rotation, services)) ?? [Self.unknownReaders]
         cache.withLock { $0[number] = (rotatedAt, .now + Self.cacheTime, readers) }
         return readers
     }
@@ -49,7 +50,7 @@ final class StaleReaders: StaleReaderSource {
         var stale: [String: AuditFields] = [:]
         var cleared: Set<String> = []
         var scanner = try await TrailScanner(on: node, for: .operator)
-        _ = try await scanner.scanPage(query, from: nil) { entry in
+        let nextPage = try await scanner.scanPage(query, from: nil) { entry in
             let fields = entry.record.fields
             guard !arns.isDisjoint(with: fields.values(.resource)), let reader = fields[.role] ?? fields[.accessKey]
             else { return true }
@@ -63,7 +64,10 @@ final class StaleReaders: StaleReaderSource {
             return true
         }
         let programs = try stale.filter { try !cleared.contains($0.key) && isRunningProgram($0.value, services) }
+        let interruptions = try await scanner.interruptions(since: rotation.period.lowerBound)
+        let isComplete = nextPage == nil && interruptions.isEmpty && !scanner.gaps.hasMissingRecords
         return Set(programs.values.compactMap { $0[.role] ?? $0[.caller] }).sorted()
+            + (isComplete ? [] : [Self.unknownReaders])
     }
 
     /// False for people, CI jobs, functions and revoked keys.

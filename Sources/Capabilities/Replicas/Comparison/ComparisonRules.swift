@@ -58,6 +58,9 @@ extension ComparisonRule {
                     return summary
                 }
                 if let time = rotation.lastRotatedAt { summary.attributes["last rotation", default: []].write(time) }
+                if let time = rotation.settings?.ending?.requestedAt {
+                    summary.attributes["request to end a login", default: []].write(time)
+                }
                 if rotation.run?.isTest != true, let pending = record.version(labelled: .pending) {
                     summary.set("running rotation", to: [pending.id.rawValue])
                 }

@@ -70,13 +70,21 @@ enum ReceiveInvocations: Operation {
             .map { _ in Output() }
         }
         return try call.whenCurrent().flatMap { call throws(APIError) in
-            try call.read {
-                (own: try claimedInvocations(by: input, call, $0), next: try claimCommands(for: input, call, $0))
+            try call.read { store in
+                let waiting = try waitingInvocations(for: input, limit: input.maxResults, call, store)
+                return (
+                    own: try claimedInvocations(by: input, call, store),
+                    next: try claimCommands(of: waiting, for: input, call, store),
+                    delayed: try store.rotations.delayedRotations(among: waiting, at: call.now)
+                )
             }.flatMap { work throws(APIError) in
                 // This is a retry after a lost response, so return the invocations that this receipt already claimed.
                 guard work.own.isEmpty else { return try assign(work.own, call) }
                 guard work.next.isEmpty else {
-                    return try call.propose(work.next).flatMap { _ throws(APIError) in
+                    // The claim of a withdrawn step finds nothing.
+                    return try call.withdrawIfInUse(work.delayed).flatMap { _ throws(APIError) in
+                        try call.propose(work.next)
+                    }.flatMap { _ throws(APIError) in
                         try call.read { try claimedInvocations(by: input, call, $0) }
                     }
                     .flatMap { claimedNow throws(APIError) in try assign(claimedNow, call) }
@@ -107,8 +115,9 @@ enum ReceiveInvocations: Operation {
         }
     }
 
-    private static func claimCommands(for input: Input, _ call: Call, _ store: StateStore) throws -> [FunctionCommand] {
-        let waiting = try waitingInvocations(for: input, limit: input.maxResults, call, store)
+    private static func claimCommands(of waiting: [Invocation], for input: Input, _ call: Call, _ store: StateStore)
+        throws -> [FunctionCommand]
+    {
         // Events of direct invocations may be large, so a response contains at most one.
         let count = waiting.prefix { $0.secret != nil }.count + 1
         return try waiting.prefix(count).map { invocation in

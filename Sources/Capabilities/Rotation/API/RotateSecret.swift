@@ -15,6 +15,7 @@ package enum RotateSecret: SecretOperation {
         let externalRoleARN: String?
         let rotatesImmediately: Bool?
         let ending: LoginEnding.Request?
+        let unlessInUse: Bool
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
@@ -32,6 +33,7 @@ package enum RotateSecret: SecretOperation {
                 isForced: members.flag("Force"),
                 leavers: leavers ?? [])
             ending = members.flag("EndPrevious") ? request : nil
+            unlessInUse = members.flag("UnlessInUse")
         }
     }
 
@@ -66,15 +68,16 @@ package enum RotateSecret: SecretOperation {
                 try call.requireReplaceableValue(of: record, by: function)
                 let start = try call.requireOwnLogin(of: record, by: function).flatMap {
                     _ throws(APIError) -> Reply<RotationCommand.Start> in
+                    let level = try call.store.runQuery { try $0.level() }
                     if let request = input.ending {
-                        let level = try call.store.runQuery { try $0.level() }
                         guard let start = RotationCommand.Start(request, orToken: token, at: level) else {
                             throw APIError(.invalidRequest, LoginEnding.upgradeAdvice)
                         }
                         return .now(start)
                     }
                     return input.rotatesImmediately == false
-                        ? try call.copyOfCurrentValue(of: record).map { .later(copy: $0) } : .now(.now(token: token))
+                        ? try call.copyOfCurrentValue(of: record).map { .later(copy: $0) }
+                        : .now(.now(token: token, unlessInUse: input.unlessInUse && level >= .v0_14))
                 }
                 return try start.flatMap { start throws(APIError) in
                     try call.proposeRotationCommand(record, .rotate(function: function.arn.qualified, rules, start))

@@ -47,6 +47,9 @@ package protocol LoginUseSource: Component {
     /// its thread like ``use(of:planned:holds:)``.
     func uses(dueBy now: Timestamp, holds: ClusterHolds) throws -> [SecretKey: LoginUse?]
 
+    /// Returns the programs for which the secret's due rotation waits, as the last round of findings has seen them.
+    func awaitedHolders(ofSecret arn: String) -> [LoginHolder]
+
     /// Whether the caller may read the copy's value. If so, the call's audit record lists it.
     func authorizeRead(of copy: PasswordCopy, _ call: Call) -> Bool
 }

@@ -7,7 +7,8 @@ package import State
 
 /// Finds the programs that hold nothing, and have not read a new login yet. The module `Exposure` supplies it.
 package protocol StaleReaderSource: Component {
-    /// Returns the ARNs of their users and roles. Empty once the rotation is ten minutes old.
+    /// Returns the ARNs of their users and roles, and a phrase for the rest if the search is incomplete. Empty once the
+    /// rotation is ten minutes old.
     func readers(after rotation: RecentRotation) async -> [String]
 }
 

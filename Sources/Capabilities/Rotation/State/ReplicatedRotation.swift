@@ -34,10 +34,16 @@ extension SecretRotation {
     var isOffAndLockedOut: Bool { settings?.isEnabled == false && (isLockedOut || hasReplacedBoundPassword) }
 
     /// Takes another region's settings and lockout. A region below level `.v0_14` sends no binding, so this one's stays.
+    /// So does an owed ending that the other region has never had, or has lost.
     mutating func adopt(_ replicated: ReplicatedRotation?, of secret: SecretReference, at now: Timestamp) {
-        let (boundLogin, wasOffAndLockedOut) = (settings?.boundLogin, isOffAndLockedOut)
+        let (boundLogin, wasOffAndLockedOut, owedEnding) = (settings?.boundLogin, isOffAndLockedOut, owedEnding)
         settings = replicated?.settings
         settings?.boundLogin = replicated?.settings.boundLogin ?? boundLogin
+        if var ending = owedEnding, replicated?.settings.ending.map({ $0.requestedAt < ending.requestedAt }) != false {
+            // The other region may lack this one's rotations too.
+            if ending.oldLogin == .previous { ending.oldLogin = .current }
+            settings?.ending = ending
+        }
         lastRotatedAt = replicated?.lastRotatedAt
         if replicated?.isOffAndLockedOut == true {
             recordRefusedLogin(of: secret, at: now)

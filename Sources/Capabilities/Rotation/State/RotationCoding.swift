@@ -55,6 +55,11 @@ extension RotationCommand: ByteCodable {
         case 14: self = .checkLoginIfDue
         case 15: self = .restoreSecret
         case 16: self = .rotate(function: try reader.functionNameOrARN(), try reader.read(), .ending(try reader.read()))
+        case 17:
+            self = .rotate(
+                function: try reader.functionNameOrARN(), try reader.read(),
+                .now(token: try reader.read(), unlessInUse: true))
+        case 18: self = .withdraw(token: try reader.read())
         default: throw .unknownValue
         }
     }
@@ -62,12 +67,16 @@ extension RotationCommand: ByteCodable {
     package func write(to bytes: inout [UInt8]) {
         switch self {
         case .rotate(let function, let rules, let start):
-            if case .ending = start { bytes.write(UInt8(16)) } else { bytes.write(UInt8(1)) }
+            switch start {
+            case .ending: bytes.write(UInt8(16))
+            case .now(_, true): bytes.write(UInt8(17))
+            case .now, .later: bytes.write(UInt8(1))
+            }
             bytes.write(function)
             bytes.write(rules)
             switch start {
-            case .now(let token):
-                bytes.write(true)
+            case .now(let token, let unlessInUse):
+                if !unlessInUse { bytes.write(true) }
                 bytes.write(token)
             case .ending(let request): bytes.write(request)
             case .later(let copy):
@@ -98,6 +107,9 @@ extension RotationCommand: ByteCodable {
         case .checkLogin: bytes.write(UInt8(8))
         case .checkLoginIfDue: bytes.write(UInt8(14))
         case .restoreSecret: bytes.write(UInt8(15))
+        case .withdraw(let token):
+            bytes.write(UInt8(18))
+            bytes.write(token)
         case .resumeDormant(let checksLogin, let prefersOwnFunction):
             bytes.write(UInt8(9))
             bytes.write(checksLogin)
@@ -321,7 +333,9 @@ extension RotationRun: ByteCodable {
         default: throw .unknownValue
         }
         failureCount = try reader.number()
-        hasValue = try reader.flag()
+        let flags = try reader.number(UInt8.self)
+        guard flags <= 2 else { throw .unknownValue }
+        (hasValue, yieldsToDependants) = (flags == 1, flags == 2)
     }
 
     package func write(to bytes: inout [UInt8]) {
@@ -339,6 +353,6 @@ extension RotationRun: ByteCodable {
         case .paused: bytes.write(UInt8(4))
         }
         bytes.write(failureCount)
-        bytes.write(hasValue)
+        bytes.write(UInt8(hasValue ? 1 : yieldsToDependants ? 2 : 0))
     }
 }

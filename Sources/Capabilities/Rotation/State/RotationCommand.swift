@@ -32,9 +32,12 @@ package enum RotationCommand: Equatable, Sendable {
     case checkLoginIfDue
     /// Restores the secret, and turns the rotation on that its deletion has turned off. Since `.v0_14`.
     case restoreSecret
+    /// Ends a run that still ``RotationRun/yieldsToDependants``, and leaves it due if it was. Since `.v0_14`.
+    case withdraw(token: VersionID)
 
     package enum Start: Equatable, Sendable {
-        case now(token: VersionID)
+        /// `unlessInUse`, since `.v0_14`, sets ``RotationRun/yieldsToDependants``.
+        case now(token: VersionID, unlessInUse: Bool = false)
         /// Rotates in the next window. The function is tested now on a copy of the current value, if there is one.
         case later(copy: NewVersion?)
         /// Leaves it to the scheduler to rotate until a login has ended. Since `.v0_14`.

@@ -77,6 +77,20 @@ extension SecretRotation {
         if !isTest, endingDueAt != nil { endingDueAt = now.adding(milliseconds: Self.backoffMillisecondsMax) }
     }
 
+    /// See ``RotationRun/yieldsToDependants``.
+    mutating func setYieldsToDependants(_ yields: Bool) {
+        if run?.hasValue == false { run?.yieldsToDependants = yields }
+    }
+
+    /// Unlike ``abandon(_:report:at:)``, this postpones nothing. The caller has removed the invocation.
+    mutating func withdraw(at now: Timestamp) {
+        invocation = nil
+        endRun(
+            .abandoned,
+            "Nothing was changed, since programs or copies may have taken the login while the rotation waited. "
+                + "'conclave secret rotate SECRET --dry-run' names them.", at: now)
+    }
+
     /// Advances the run according to the result of its invocation.
     mutating func handleResult(
         _ result: InvocationResult, functionKind: DatabaseFunctionKind?, at now: Timestamp, _ level: FeatureLevel

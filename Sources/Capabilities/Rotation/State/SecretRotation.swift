@@ -50,7 +50,10 @@ package struct RotationRun: Equatable, Sendable {
     package var phase = Phase.ready
     package var failureCount: UInt32 = 0
     /// Whether the new version is stored. Until then, clients see it listed with AWSPENDING but without a value.
-    var hasValue: Bool
+    var hasValue: Bool { didSet { if hasValue { yieldsToDependants = false } } }
+    /// Whether the run is withdrawn if a dependant of the login appears while it waits for a runner or a retry. Never
+    /// with ``hasValue``, since finishing may then be what repairs a lockout. Since level `.v0_14`.
+    var yieldsToDependants = false
 }
 
 /// An entry in a secret's rotation history.

@@ -34,7 +34,7 @@ extension SecretRotationCommand: StateCommand {
     package var level: FeatureLevel {
         switch command {
         case .bindLogin, .test(_, _, .some), .beginCheck(_, _, .some), .checkLoginIfDue, .restoreSecret,
-            .rotate(_, _, .ending):
+            .rotate(_, _, .ending), .rotate(_, _, .now(_, true)), .withdraw:
             .v0_14
         default: .oldestServed
         }
@@ -46,7 +46,7 @@ extension SecretRotationCommand: StateCommand {
             // Policy conditions can refer to the rotation function.
             case .rotate, .resumeDormant, .bindLogin: .resourceAttributes
             case .test, .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin, .reschedule, .checkLoginIfDue,
-                .restoreSecret:
+                .restoreSecret, .withdraw:
                 .unchanged
             }
         return CommandEffects(
@@ -63,7 +63,7 @@ extension SecretRotationCommand: StateCommand {
         case .rotate(_, _, .now), .rotate(_, _, .ending), .bindLogin, .cancel, .retry, .abandon, .startIfDue,
             .beginCheck, .checkLogin,
             .resumeDormant,
-            .reschedule, .checkLoginIfDue, .restoreSecret:
+            .reschedule, .checkLoginIfDue, .restoreSecret, .withdraw:
             []
         }
     }

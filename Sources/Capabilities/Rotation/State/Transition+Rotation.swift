@@ -28,6 +28,7 @@ extension Transition {
             break
         case .rotate(let function, let rules, let start):
             responseVersion = try applyRotate(&update, by: function, rules, start, in: txn)
+            if case .now(_, let unlessInUse) = start { update.rotation.setYieldsToDependants(unlessInUse) }
         case .test(let function, let copy, let login):
             update.abandonTest(at: mutation.at, mutation.level)
             try startTest(&update, by: function, on: copy, in: txn)
@@ -64,6 +65,11 @@ extension Transition {
             update.rotation.abandon("An operator has given it up.", at: mutation.at)
             update.record.detach(.pending)
             responseVersion = nil
+        case .withdraw(let token):
+            guard let run = oldRotation.run, run.token == token, run.yieldsToDependants, run.phase == .invoked,
+                let key = oldRotation.invocation, try cancelIfUnclaimed(key, in: &txn)
+            else { return .done }
+            update.rotation.withdraw(at: mutation.at)
         case .startIfDue(let token):
             guard let dueTime = oldRotation.dueAt(secret: record.number), dueTime <= mutation.at,
                 let function = oldRotation.settings?.function
@@ -72,6 +78,7 @@ extension Transition {
                 update.rotation.login?.requestCheck()
             } else if oldRotation.run == nil {
                 update.rotation.beginRotation(token, by: function, of: &update.record, at: mutation.at)
+                update.rotation.setYieldsToDependants(mutation.level >= .v0_14)
             } else {
                 update.rotation.resume()
             }
@@ -110,7 +117,8 @@ extension Transition {
         } else if let unfinishedToken = update.rotation.run?.token ?? update.record.unfinishedVersion {
             // An unfinished rotation resumes when given its own token or, after a cancellation, any token (behaviour
             // 3.14).
-            guard start == .now(token: unfinishedToken) || previousSettings?.isEnabled == false || resumesEditedRun
+            let isOwnToken = if case .now(unfinishedToken, _) = start { true } else { false }
+            guard isOwnToken || previousSettings?.isEnabled == false || resumesEditedRun
             else {
                 throw StoreFailure.rotation(.unfinished)
             }
@@ -121,7 +129,7 @@ extension Transition {
             return unfinishedToken
         }
         switch start {
-        case .now(let token):
+        case .now(let token, _):
             var loadedRecord = update.record
             try store.secrets.load(token, into: &loadedRecord, in: txn)
             // If the version exists, this is a repeated request whose rotation has already finished.
@@ -142,7 +150,7 @@ extension Transition {
         _ update: RotationUpdate, _ start: RotationCommand.Start, in txn: borrowing WriteTransaction
     ) throws -> Bool {
         guard let run = update.rotation.run else { return false }
-        if case .now(let token) = start, run.owns(token, at: mutation.level) { return true }
+        if case .now(let token, _) = start, run.owns(token, at: mutation.level) { return true }
         guard let current = update.record.version(labelled: .current), current.createdAt > run.startedAt else {
             return false
         }

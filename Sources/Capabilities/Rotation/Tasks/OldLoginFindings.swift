@@ -3,12 +3,13 @@ internal import Operator
 internal import Secrets
 internal import State
 
-/// Reports the secrets whose ``LoginEnding`` is still owed.
+/// Reports the secrets whose ``LoginEnding`` is still owed. Replicas count, since their primary may be down, or
+/// may have lost the request.
 struct OldLoginFindings: Sendable {
     let store: StateStore
     let names: SecretNameScanner
 
-    func findings(in scope: FindingScope) throws -> [Finding] {
+    func findings(in scope: FindingScope, loginUses: (any LoginUseSource)? = nil) throws -> [Finding] {
         let groups = try store.withIndex(EndingGroup.self) { index, _ in
             index.entries.filter { scope.includes($0.key.account) }
         }
@@ -16,13 +17,28 @@ struct OldLoginFindings: Sendable {
         return try groups.flatMap { group, entries in
             let numbers = entries.compactMap { StateKeys.number(decoding: $0.key.span.bytes) }
             let arns = try names.arns(of: numbers, in: group.account)
-            return scope.listing(try numbers.compactMap { arns[$0] }.filter(names.isLivePrimary)) { arn in
-                Finding(
+            let records = try numbers.compactMap { arns[$0] }.compactMap {
+                try store.secrets.record(at: SecretAddress(key: $0.secretKey, suffix: $0.suffix))
+            }
+            return scope.listing(records.filter { $0.deletion == nil }) { record in
+                let arn = store.secrets.arn(of: record)
+                let holders = loginUses?.awaitedHolders(ofSecret: "\(arn)") ?? []
+                let cause = holders.isEmpty ? group.cause : "for a restart or the end of \(holders.summary)"
+                let (state, advice) =
+                    if let region = record.primaryRegion {
+                        (
+                            "The secret's primary in \(region) must end it.",
+                            "If that region has no such finding, a takeover or a restore has lost the request. Repeat it there: conclave secret rotate \(arn.name.rawValue) --end-previous"
+                        )
+                    } else {
+                        (
+                            "Its rotation waits \(isPaused ? "for the cluster to be resumed" : cause).",
+                            "This names what it waits for, and --force ends it now: conclave secret rotate \(arn) --end-previous --resume"
+                        )
+                    }
+                return Finding(
                     RotationFindingCode.oldLoginWorks, subject: "\(arn)", owner: .secret(arn.account, arn: "\(arn)"),
-                    text:
-                        "A login that must end after a leak or an access still works. Its rotation waits \(isPaused ? "for the cluster to be resumed" : group.cause).",
-                    advice:
-                        "This names what it waits for, and --force ends it now: conclave secret rotate \(arn) --end-previous --resume",
+                    text: "A login that must end after a leak or an access still works. \(state)", advice: advice,
                     gracePeriod: .seconds(10))
             }
         }
@@ -48,7 +64,9 @@ private struct EndingGroup: RowGroup {
                 "for a check of its login"
             } else if rotation.run != nil {
                 "for its function to succeed"
-            } else if rotation.events.last?.kind == .abandoned {
+            } else if let last = rotation.events.last, last.kind == .abandoned,
+                rotation.endingDueAt ?? last.at > last.at
+            {
                 "for an hour, since the last one was abandoned"
             } else {
                 "for the programs and copies that still have the login which it ends"

@@ -27,6 +27,8 @@ final class RotationFindings: Sendable {
 
     let dailyChecks: DailyLoginChecks
     let neededSecrets: NeededSecrets
+    /// Nil unless the node serves.
+    let loginUses = Mutex<(any LoginUseSource)?>(nil)
     private let store: StateStore
     private let lockouts: LockoutFindings
     private let unscheduledLogins: UnscheduledLoginFindings
@@ -63,9 +65,10 @@ final class RotationFindings: Sendable {
     /// Returns the per-secret findings: lockouts, rotations that are failing or overdue, and logins in doubt or
     /// without a schedule.
     func findings(in scope: FindingScope, at now: Timestamp) throws -> [Finding] {
+        let loginUses = loginUses.withLock { $0 }
         let namedFindings =
             try lockouts.findings(in: scope, at: now) + unscheduledLogins.findings(in: scope)
-            + oldLogins.findings(in: scope)
+            + oldLogins.findings(in: scope, loginUses: loginUses)
             + BindingFindings(store: store).findings(in: scope)
             + dailyChecks.findings(in: scope, at: now)
             + NeededSecretFindings(store: store, needs: neededSecrets).findings(in: scope)
@@ -76,7 +79,11 @@ final class RotationFindings: Sendable {
                 case .failing: findings += try makeFindings(entries[...], of: group, limit: scope.listedMax, in: txn)
                 case .scheduled:
                     findings += try makeFindings(
-                        index.entries(of: group, before: now), of: group, limit: scope.listedMax, in: txn)
+                        index.entries(of: group, before: now), of: group, limit: scope.listedMax, in: txn
+                    ).filter {
+                        // The finding that names the holders says why the rotation is late.
+                        loginUses?.awaitedHolders(ofSecret: $0.subject).isEmpty != false
+                    }
                 case .loginRefused, .loginUnchecked:
                     findings += try loginFindings(entries, of: group, limit: scope.listedMax, in: txn)
                 case .inProgress, .loginDiffers, .unscheduled, .loginCheckPending, .dormant, .dormantAtPrimary,

@@ -35,7 +35,7 @@ extension Service {
             Duration Filters ForceDeleteWithoutRecovery ForceOverwriteReplicaSecret IncludeDeprecated IncludePlannedDeletion Key KmsKeyId MaxResults
             MoveToVersionId Name PasswordLength PolicyName RecoveryWindowInDays Region RemoveFromVersionId RemoveReplicaRegions ReplicaRestriction
             ReplicationRoleARN ResourcePolicy RotateImmediately RotationLambdaARN RotationRules ScheduleExpression SecretId SecretIdList SortBy
-            EndPrevious Force KeepIfHeld KeepIfNeeded Leavers OldLogin ResumeRotation SortOrder TagKeys Tags Type Value VersionId VersionStage VersionStages
+            EndPrevious Force KeepIfHeld KeepIfNeeded Leavers OldLogin ResumeRotation SortOrder TagKeys Tags Type UnlessInUse Value VersionId VersionStage VersionStages
             """,
             policies: ["ResourcePolicy"]),
         secretMembers: Shapes.secretMembers, requiredComponents: secretComponents

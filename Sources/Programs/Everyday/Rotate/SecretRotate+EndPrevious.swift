@@ -51,9 +51,14 @@ extension SecretRotate {
                 }
                 guard oldLogin != "givenUp" else { throw CommandFailure("The cluster has given the request up.") }
                 if let token = status["VersionId"]?.text, status.list("Events").last?["Kind"]?.text != "testStarted" {
-                    try await waiter.wait(
-                        for: token, timeoutSeconds: timeoutSeconds ?? RotationWaiter.defaultTimeoutSeconds
-                    ) { Interruption.isRequested }
+                    do {
+                        try await waiter.wait(
+                            for: token, timeoutSeconds: timeoutSeconds ?? RotationWaiter.defaultTimeoutSeconds
+                        ) { Interruption.isRequested }
+                    } catch {
+                        // A rotation that was withdrawn for a new holder starts again by itself.
+                        guard try await rotationStatus(secret)?["WaitsFor"] != nil else { throw error }
+                    }
                     continue
                 }
                 guard status["State"]?.text != "off", !RotationWaiter.isHeldBack(status) else {

@@ -223,6 +223,8 @@ struct SecretRotate: AsyncParsableCommand {
                 json.member("EndPrevious", true)
                 json.member("Force", force)
                 if resume { json.member("OldLogin", "owed") }
+            } else if !force {
+                json.member("UnlessInUse", true)
             }
             if let schedule { json.object("RotationRules", schedule.write) }
         }

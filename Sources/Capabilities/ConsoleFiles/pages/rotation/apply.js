@@ -81,7 +81,7 @@ export async function rotateAsPlanned(secret, members, Force, show) {
   show?.(plan);
   const advice = show ? "Follow the advice above." : "Save without rotating; Rotate now then shows your choices.";
   if (!Force) refuseLockout(plan, advice);
-  await rotate(secret.ARN, members);
+  await rotate(secret.ARN, { ...members, UnlessInUse: !Force });
 }
 
 /**
@@ -137,7 +137,7 @@ export async function applySetup(secret, setup) {
       secret.RotationLambdaARN = fn.FunctionArn;
     }
     const members = { RotationLambdaARN: fn.FunctionArn, ...rules };
-    await (checks || creation ? rotate(secret.ARN, members) : rotateAsPlanned(secret, members, isForced));
+    await (checks || creation ? rotate(secret.ARN, { ...members, UnlessInUse: !isForced }) : rotateAsPlanned(secret, members, isForced));
   } catch (/** @type {any} */ error) {
     const mayBeInUse = isSent && UNCERTAIN.includes(error.code);
     if (creation && !mayBeInUse) error.warning = await removeUnused(secret, fn.FunctionName);

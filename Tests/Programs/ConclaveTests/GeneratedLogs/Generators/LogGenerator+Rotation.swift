@@ -74,6 +74,9 @@ extension LogGenerator {
         try submit(.rotation(secret, .test(function: function, copy: newVersion(of: secret), login: login)))
         try runSteps(of: secret)
         try submit(.rotation(secret, .bindLogin(login, function: function)))
+        let token = VersionID(uniqueName())
+        try submit(.rotation(secret, .rotate(function: function, nil, .now(token: token, unlessInUse: true))))
+        if chance(70) { try submit(.rotation(secret, .withdraw(token: token))) }
         let request = LoginEnding.Request(
             oldLogin: maybe(chance(70) ? .current : .ended), isForced: chance(30), leavers: [commonName()])
         try submit(.rotation(secret, .rotate(function: function, nil, .ending(request))))
