@@ -90,6 +90,9 @@ final class HoldRegistry: HoldSource {
         async let peers = askPeers(ByteBuffer(integer: request.rawValue))
         let answers = await [localHolds(request, askedAt: now)] + peers
         let answeringNodes = Set(answers.map(\.header.node))
+        coverage.withLock {
+            for node in answeringNodes where node != member.node.id.raw { $0.lastSeenByNode[node] = now }
+        }
         let isComplete = answers.allSatisfy {
             $0.header.isComplete && answeringNodes.isSuperset(of: $0.header.recentNodes)
         }
