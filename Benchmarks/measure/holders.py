@@ -43,17 +43,28 @@ class Holders:
         for connection in self._connections.values():
             connection.close()
 
+    def connect(self) -> None:
+        """Takes as many periods as the load generator needs, so that it never delays a renewal by much."""
+        while len(self._connections) < self._count:
+            before = len(self._connections)
+            self.renew(RENEW_SECONDS)
+            assert len(self._connections) > before, f"this machine cannot renew more than {before} holders"
+
     def renew(self, seconds: float) -> float:
-        """Connects each holder at its first turn. Returns the calls that were made, as a share of those that were due."""
+        """Returns the calls that were made, as a share of those that were due."""
         due_count = round(seconds * self._count / RENEW_SECONDS)
         began = time.monotonic()
         for turn in range(due_count):
-            time.sleep(max(0, began + turn * seconds / due_count - time.monotonic()))
+            spare_seconds = began + turn * seconds / due_count - time.monotonic()
+            time.sleep(max(0, spare_seconds))
             period, number = divmod(self._call_count, self._count)
             self._call_count += 1
-            if period == 0 or (period + number // NODES) % RENEWALS_PER_CONNECTION == 0:
-                if period:
-                    self._connections[number].close()
+            old = self._connections.get(number)
+            if old is None and spare_seconds < -1:
+                continue
+            if old is None or (period + number // NODES) % RENEWALS_PER_CONNECTION == 0:
+                if old:
+                    old.close()
                 host, _, port = self._fleet.hosts[number % NODES].partition(":")
                 self._connections[number] = Connection((host, int(port)), self._context)
             self._connections[number].send(self._fleet.hold_request(number, self._versions[number % TEAMS]))
@@ -92,6 +103,7 @@ def measure_holders(table: Table, place: Path, *, sizes: list[int], seconds: int
         time.sleep(RENEW_SECONDS)
         idle = 100 * (cpu_seconds(fleet.pids) - used) / RENEW_SECONDS
         say(f"{count:,} holders connect")
+        holders.connect()
         holders.renew(SETTLE_SECONDS)
         say("  they renew")
         before, used = written(fleet), cpu_seconds(fleet.pids)
