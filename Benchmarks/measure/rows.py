@@ -174,7 +174,7 @@ ROWS = [
     Row("idle-watchers", "a follower with as many idle watchers as the largest size", "waiting.measure_idle_watchers",
         "--watch", {"sizes": [10_000], "rounds": 1, "seconds": 30, "beside": None}, {"sizes": [1_000], "seconds": 10}),
     Row("holders", "three nodes with as many holders of logins as the largest size", "holders.measure_holders",
-        "", {"sizes": [10_000], "seconds": 120}, {"sizes": [1_000], "seconds": 20}),
+        "", {"sizes": [10_000], "seconds": 160}, {"sizes": [1_000], "seconds": 20}),
 
     Row("sign", "processor time of a P-256 signature, beside Vault's transit engine", "signing.measure_signing",
         "", {"rounds": 5, "seconds": 2}, {"rounds": 1, "seconds": 1}),

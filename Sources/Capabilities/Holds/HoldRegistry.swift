@@ -36,21 +36,20 @@ final class HoldRegistry: HoldSource {
     /// A list costs time for each hold. So a cached one lasts longer by its age limit for each this many.
     private static let holdsPerCacheAge = 1_000
 
-    let renewSeconds: Int
+    private let timing: HoldTiming
     private let member: ClusterMember
     private let table = Mutex(HoldTable())
     private let coverage: Mutex<Coverage>
     private let cache = Mutex<(time: Instant, ageFactor: Int, holds: ClusterHolds)?>(nil)
     private let lookupCount = Atomic(0)
 
-    private var lifetime: Duration { .seconds(3 * renewSeconds) }
     /// A process that stands still for longer may let the holds of running programs lapse.
-    private var pauseMax: Duration { .seconds(2 * renewSeconds + 1) }
+    private var pauseMax: Duration { .seconds(2 * timing.promptSeconds + 1) }
     var reachesMajority: Bool { coverage.withLock(\.reachesMajority) }
 
     init(_ member: ClusterMember, renewSeconds: Int, hasLostHolds: Bool) {
         self.member = member
-        self.renewSeconds = renewSeconds
+        timing = HoldTiming(promptSeconds: renewSeconds)
         coverage = Mutex(Coverage(interruptedAt: hasLostHolds ? .now : nil))
     }
 
@@ -63,12 +62,18 @@ final class HoldRegistry: HoldSource {
         try table.withLock { table throws(APIError) in try table.insert(statement) }
     }
 
+    func renewSeconds(for statement: HoldStatement) -> Int {
+        // A caller without the right to read may soon get it.
+        timing.renewSeconds(
+            isPrompt: statement.hold.versions.isEmpty || table.withLock { $0.promptKeys.contains(statement.key) })
+    }
+
     /// Drops the statements, whose calls refer to this registry.
     func close() { table.withLock { $0 = HoldTable() } }
 
     func everySecond() {
         let now = Instant.now
-        table.withLock { $0.removeStatements(before: now - lifetime) }
+        table.withLock { $0.removeLapsed(at: now, timing) }
         let view = member.lastView
         coverage.withLock { coverage in
             // The first tick comes when the node starts to serve.
@@ -76,7 +81,9 @@ final class HoldRegistry: HoldSource {
                 coverage.interruptedAt = now
             }
             coverage.lastTick = now
-            coverage.lastSeenByNode = coverage.lastSeenByNode.filter { now - $0.value < lifetime }
+            coverage.lastSeenByNode = coverage.lastSeenByNode.filter {
+                now - $0.value < timing.lifetime(isPrompt: false)
+            }
             guard let view else { return }
             coverage.reachesMajority = view.hasMajority(of: view.localStatus.voters.map(NodeID.init))
             for node in view.peersThatTakeHolds { coverage.lastSeenByNode[node] = now }
@@ -93,11 +100,13 @@ final class HoldRegistry: HoldSource {
         coverage.withLock {
             for node in answeringNodes where node != member.node.id.raw { $0.lastSeenByNode[node] = now }
         }
+        let merged = NodeHolds.merge(answers)
+        let holdCount = merged.reduce(0) { $0 + ($1.versions.isEmpty ? 0 : $1.count) }
         let isComplete = answers.allSatisfy {
-            $0.header.isComplete && answeringNodes.isSuperset(of: $0.header.recentNodes)
+            $0.header.isComplete(after: timing.recoveryTime(holdCount: holdCount), answeringNodes: answeringNodes)
         }
-        let holds = ClusterHolds(NodeHolds.merge(answers), isComplete: isComplete && reachesMajority)
-        let ageFactor = 1 + answers.reduce(0) { $0 + $1.rows.count } / Self.holdsPerCacheAge
+        let holds = ClusterHolds(merged, isComplete: isComplete && reachesMajority)
+        let ageFactor = 1 + holdCount / Self.holdsPerCacheAge
         cache.withLock { if $0?.time ?? now <= now { $0 = (now, ageFactor, holds) } }
         return holds
     }
@@ -127,10 +136,11 @@ final class HoldRegistry: HoldSource {
     /// Starts an answer.
     private func answer(with statement: HoldStatement?, askedAt now: Instant) -> NodeHolds {
         let coverage = coverage.withLock { $0 }
-        let isComplete =
-            coverage.interruptedAt.map { now - $0 >= lifetime } ?? true && now - (coverage.lastTick ?? now) <= pauseMax
+        let isPaused = now - (coverage.lastTick ?? now) > pauseMax
         var answer = NodeHolds(
-            .init(node: member.node.id.raw, isComplete: isComplete, recentNodes: Array(coverage.lastSeenByNode.keys)))
+            .init(
+                node: member.node.id.raw, timeSinceGap: isPaused ? .zero : coverage.interruptedAt.map { now - $0 },
+                timeSinceSeenByNode: coverage.lastSeenByNode.mapValues { now - $0 }))
         if let statement { answer.add(statement, versions: statement.hold.versions, age: now - statement.time) }
         return answer
     }
@@ -152,7 +162,7 @@ final class HoldRegistry: HoldSource {
             }
             return answer
         }
-        return answer ?? NodeHolds(.init(node: empty.header.node, isComplete: false, recentNodes: []))
+        return answer ?? NodeHolds(.init(node: empty.header.node, timeSinceGap: .zero, timeSinceSeenByNode: [:]))
     }
 }
 

@@ -82,7 +82,8 @@ enum HoldSecrets: Operation {
             guard registry.reachesMajority else {
                 throw APIError(.serviceUnavailable, "This node is cut off from the cluster. Try another node.")
             }
-            return ClosureOutput { $0.member("RenewSeconds", Int64(registry.renewSeconds)) }
+            let renewSeconds = registry.renewSeconds(for: statement)
+            return ClosureOutput { $0.member("RenewSeconds", Int64(renewSeconds)) }
         }
     }
 

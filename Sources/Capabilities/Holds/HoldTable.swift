@@ -27,10 +27,23 @@ struct HoldTable {
     }
 
     private(set) var statements: [UInt128: HoldStatement] = [:]
+    /// See ``HoldTiming``. It has no release, which thus outlasts the hold's last statement on any other node.
+    private(set) var promptKeys: Set<UInt128> = []
     private var shares: [String: Share] = [:]
+    private var lastSlowCheck = ContinuousClock.now
 
     /// - Returns: The statement that this one replaces.
     mutating func insert(_ statement: HoldStatement) throws(APIError) -> HoldStatement? {
+        let previous = try insertWithinLimits(statement)
+        if statement.hold.versions.isEmpty {
+            promptKeys.remove(statement.key)
+        } else if promptKeys.count < HoldTiming.promptHoldsPerNodeMax {
+            promptKeys.insert(statement.key)
+        }
+        return previous
+    }
+
+    private mutating func insertWithinLimits(_ statement: HoldStatement) throws(APIError) -> HoldStatement? {
         let previous = statements.updateValue(statement, forKey: statement.key)
         guard previous?.hold.group != statement.hold.group else { return previous }
         count(1, statement)
@@ -54,10 +67,16 @@ struct HoldTable {
             "This caller has too many holds on this node. Try another node, or give each application its own token.")
     }
 
-    mutating func removeStatements(before cutoff: ContinuousClock.Instant) {
-        for statement in statements.values.filter({ $0.time < cutoff }) {
-            statements[statement.key] = nil
-            count(-1, statement)
+    /// Checks the slow holds only once in a prompt period, since they may be many.
+    mutating func removeLapsed(at now: ContinuousClock.Instant, _ timing: HoldTiming) {
+        var lapsed = promptKeys.compactMap { statements[$0] }.filter { now - $0.time > timing.lifetime(isPrompt: true) }
+        if now - lastSlowCheck >= .seconds(timing.promptSeconds) {
+            lastSlowCheck = now
+            lapsed += statements.values.filter { now - $0.time > timing.lifetime(isPrompt: false) }
+        }
+        for statement in lapsed {
+            promptKeys.remove(statement.key)
+            count(-1, statements.removeValue(forKey: statement.key))
         }
     }
 

@@ -38,7 +38,7 @@ package struct HoldsCapability: Capability {
 
     package static func readSettings(from source: SettingsSource, _: inout SharedSettings) throws(CommandFailure) -> Int
     {
-        try source.read("hold-renew-seconds", SettingParser.number(in: 1...60)) ?? 20
+        try source.read("hold-renew-seconds", SettingParser.number(in: 1...20)) ?? 20
     }
 
     package init(on node: NodeContext, early renewSeconds: Int) {

@@ -7,11 +7,16 @@ internal import Secrets
 struct NodeHolds {
     struct Header: Codable {
         let node: UInt64
-        /// False if the node has lost holds that may not have been stated again, or could not check one.
-        var isComplete: Bool
-        /// The nodes that may have accepted a hold which has not lapsed yet.
-        let recentNodes: [UInt64]
+        /// The time since the node last lost holds, or could not take or check one; nil if it never has.
+        let timeSinceGap: Duration?
+        /// The time since each other node that takes holds was last seen.
+        let timeSinceSeenByNode: [UInt64: Duration]
         var groups: [Group] = []
+
+        func isComplete(after recoveryTime: Duration, answeringNodes: Set<UInt64>) -> Bool {
+            timeSinceGap ?? recoveryTime >= recoveryTime
+                && timeSinceSeenByNode.allSatisfy { $0.value >= recoveryTime || answeringNodes.contains($0.key) }
+        }
     }
 
     struct Group: Codable {

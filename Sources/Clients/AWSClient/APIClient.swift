@@ -55,6 +55,9 @@ package struct APIClient: Sendable {
         failover = Failover(tls: settings.tls(unknownCAAdvice: unknownCAAdvice), followsDNS: followsDNS)
     }
 
+    /// Sets the age at which a client that follows DNS replaces a connection.
+    package func reuseConnections(for age: TimeAmount) { failover.reuseConnections(for: age) }
+
     /// The node that gets the next call of the service.
     package func currentEndpoint(for service: String) -> APIEndpoint {
         failover.ordered(settings.endpoints(for: service)).first ?? settings.endpoint

@@ -8,10 +8,10 @@ internal import Synchronization
 package final class Failover: Sendable {
     /// Enough for a page of secrets with all their tags, or for a few hundred thousand keys of Vault.
     package static let responseMebibytesMax = 16
-    /// How long a long-running client reuses a connection. Behind a proxy, only a new connection finds a moved name.
-    private static let connectionAgeMax = TimeAmount.minutes(5)
 
     private struct State {
+        /// How long a long-running client reuses a connection. Behind a proxy, only a new connection finds a moved name.
+        var connectionAgeMax = TimeAmount.minutes(5)
         /// The servers whose last request failed, oldest failure first.
         var failedEndpoints: [APIEndpoint] = []
         var idleConnections: [HTTPSConnection] = []
@@ -37,8 +37,11 @@ package final class Failover: Sendable {
 
     /// Returns how much longer a connection may be reused.
     func reuseSecondsLeft(of connection: HTTPSConnection) -> Int64 {
-        followsDNS ? (connection.openedAt + Self.connectionAgeMax - .now()).nanoseconds / 1_000_000_000 : .max
+        guard followsDNS else { return .max }
+        return (connection.openedAt + state.withLock { $0.connectionAgeMax } - .now()).nanoseconds / 1_000_000_000
     }
+
+    func reuseConnections(for age: TimeAmount) { state.withLock { $0.connectionAgeMax = age } }
 
     func keepForReuse(_ connection: HTTPSConnection) { state.withLock { $0.idleConnections.append(connection) } }
 
@@ -145,8 +148,8 @@ package final class Failover: Sendable {
 
     private func removeUnusableConnections() {
         state.withLock { state in
-            state.idleConnections.removeAll { connection in
-                guard followsDNS, connection.openedAt + Self.connectionAgeMax < .now() else {
+            state.idleConnections.removeAll { [ageMax = state.connectionAgeMax] connection in
+                guard followsDNS, connection.openedAt + ageMax < .now() else {
                     return !connection.isOpen
                 }
                 Task { await connection.close() }

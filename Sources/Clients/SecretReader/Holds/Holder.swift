@@ -16,6 +16,10 @@ package final class Holder: Sendable {
     private static let releaseTimeout = Duration.milliseconds(500)
     /// The longest pause, in periods, after a refusal, which each attempt adds to the audit trail.
     private static let refusedPeriodsMax = 15
+    /// Bounds timeouts and retries, also where a large fleet gets a longer period.
+    private static let usualPeriod = Duration.seconds(20)
+    /// A handshake costs a node as much as many renewals.
+    private static let connectionAgeMax = TimeAmount.hours(1)
 
     private struct Statement: Equatable {
         var versions: Set<HeldVersion> = []
@@ -52,6 +56,7 @@ package final class Holder: Sendable {
     /// Returns a client with a connection of its own, which stays open. It starts at a random node, to spread a fleet's.
     package static func client(_ settings: ClientSettings) -> APIClient {
         let client = APIClient(settings, retryPolicy: .once, followsDNS: true)
+        client.reuseConnections(for: connectionAgeMax)
         for _ in 0..<(settings.endpoints(for: service).indices.randomElement() ?? 0) {
             client.moveToNextEndpoint(for: service)
         }
@@ -86,7 +91,7 @@ package final class Holder: Sendable {
     }
 
     private func run(_ stream: AsyncStream<Void>) async {
-        var period = Duration.seconds(20)
+        var period = Self.usualPeriod
         var (failureCount, isStated) = (0, false)
         var timer: Task<Void, any Error>?
         for await _ in stream {
@@ -98,8 +103,9 @@ package final class Holder: Sendable {
             guard isStated || !statement.versions.isEmpty else { continue }
             let start = ContinuousClock.now
             var pause = period
+            let retryPeriod = min(period, Self.usualPeriod)
             // A hung node must leave time to reach another before the hold lapses.
-            client.responseTimeout = TimeAmount(max(period / 4, .seconds(2)))
+            client.responseTimeout = TimeAmount(max(retryPeriod / 4, .seconds(2)))
             do throws(ClientFailure) {
                 period = try await send(statement, through: client) ?? period
                 (pause, failureCount) = (period, 0)
@@ -108,9 +114,9 @@ package final class Holder: Sendable {
                 let isOldNode = error.code == "UnknownOperationException"
                 if isOldNode { client.moveToNextEndpoint(for: Self.service) }
                 if error.isRetryable || isOldNode {
-                    pause = min(.seconds(1 << (failureCount - 1)), period)
+                    pause = min(.seconds(1 << (failureCount - 1)), retryPeriod)
                 } else {
-                    pause = period * min(1 << (failureCount - 1), Self.refusedPeriodsMax)
+                    pause = retryPeriod * min(1 << (failureCount - 1), Self.refusedPeriodsMax)
                 }
             }
             isStated = !statement.versions.isEmpty

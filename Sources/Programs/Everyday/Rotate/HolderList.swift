@@ -4,8 +4,8 @@ internal import JSON
 
 /// The running programs that a response names as holders of a login or a secret.
 struct HolderList {
-    /// Holds are complete a minute after a node has started or vanished.
-    private static let completionTimeout = Duration.seconds(90)
+    /// Holds are complete a minute after a node has started or vanished, or 200 seconds in a large fleet.
+    private static let completionTimeout = Duration.seconds(230)
     /// How long programs that restart by themselves may take for it.
     private static let restartTimeout = Duration.seconds(30)
 
@@ -30,7 +30,7 @@ struct HolderList {
             let notice =
                 isMoving
                 ? "Waiting for programs that are restarting with the current login."
-                : "Waiting up to a minute for running programs to report their logins, since a node has started or does not answer."
+                : "Waiting for running programs to report their logins, since a node has started or does not answer. That takes a minute, or up to four in a large fleet."
             if notice != lastNotice { FileHandles.printToStandardError(notice) }
             lastNotice = notice
             try await Task.sleep(for: .now - start < .seconds(5) ? .milliseconds(500) : .seconds(2))

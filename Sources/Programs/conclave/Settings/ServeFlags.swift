@@ -119,8 +119,8 @@ struct ServeFlags: ParsableArguments {
 
     @Option(
         help: """
-            For trials: how often running programs renew their holds on logins, 1 to 60. A hold lapses after three \
-            periods. Use the same on all nodes. (default: 20)
+            For trials: how often running programs renew their holds on logins, 1 to 20. Their other times shrink \
+            with it. Use the same on all nodes. (default: 20)
             """)
     var holdRenewSeconds: String?
 
