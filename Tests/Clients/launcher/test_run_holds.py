@@ -7,6 +7,7 @@ import os
 import signal
 import socket
 import subprocess
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
@@ -16,6 +17,7 @@ from typing import Any
 import pytest
 
 from support.agent import FakeCluster, put, wait_for_hold, wait_for_renewals
+from support.app_tokens import create_token
 from support.grants import call
 from support.launched import IDLE, LaunchedScript, children, run_script, state, store
 from support.marks import LISTS_OPEN_FILES, LONG
@@ -72,6 +74,8 @@ def test_every_shape_of_a_login_is_held_and_nothing_else(
         "mail": json.dumps({"engine": "mysql", "host": "db", "username": "app", "password": "pl41n-mailbox"}),
         "a/VALKEY_PASSWORD": "pl41n-valkey",
         "a/lobby/password": "pl41n-lobby",
+        "hockey/password": "pl41n-hockey",
+        "by-port": json.dumps({"MAIL_HOST": "db", "MAIL_PORT": 5432, "MAIL_PASSWORD": "pl41n-port"}),
         "environment": json.dumps({"DEBUG": "0", "SHOP_PASSWORD": "pl41n-environment"}),
         **{
             name: f"pl41n-{name}"
@@ -88,6 +92,7 @@ def test_every_shape_of_a_login_is_held_and_nothing_else(
     others = {
         "a/API_KEY": "pl41n-key",
         "a/SMTP_PASSWORD": "pl41n-smtp",
+        "a/mail/password": "pl41n-folder",
         "a/EMAIL_HOST_PASSWORD": "pl41n-email",
         "a/SANDBOX_SECRET": "pl41n-sandbox",
         "a/CACHE_BYPASS": "pl41n-bypass",
@@ -101,6 +106,8 @@ def test_every_shape_of_a_login_is_held_and_nothing_else(
     special = {
         "by-variable": "pl41n-variable",
         "filled": "pl41n/filled",
+        "by-sibling": "pl41n-sibling",
+        "by-member": json.dumps({"KEY_URL": "jdbc:mysql://db/keys", "KEY_PW": "pl41n-pw"}),
         "other-member": environment,
         "members": json.dumps({"MYSQL_PWD": "pl41n-members"}),
         "inherited": json.dumps({"OWN_URL": "postgres://app:pl41n-inherited@db/shop"}),
@@ -111,11 +118,13 @@ def test_every_shape_of_a_login_is_held_and_nothing_else(
     variables = {f"V{index}": f"{{{{secret:{name}}}}}" for index, name in enumerate([*held, *others]) if name != "smtp"}
     variables["SMTP"] = "{{secret:smtp}}"
     variables["DSN"] = "postgres://app:{{secret:filled|url}}@db/shop"
+    variables |= {"REGISTRY_PASSWORD": "{{secret:by-sibling}}", "REGISTRY_ENGINE": "postgres"}
+    variables["MEMBER"] = "{{secret:by-member#KEY_PW}}"
     project = {"env": variables, "secrets": ["members", "inherited", "overridden"]}
     (tmp_path / ".conclave.yaml").write_text(json.dumps({"environments": {"dev": project}}))
     options = ["--environment=dev", "--env=DB_PASS=by-variable", "--env=KEY=other-member#KEY"]
     with launch(*options, OWN_URL="postgres://app:pl41n-inherited@db/shop", LOCAL_URL="sqlite://"):
-        expected = [*held, "by-variable", "filled", "members", "inherited"]
+        expected = [*held, "by-variable", "filled", "by-sibling", "by-member", "members", "inherited"]
         hold = wait_for(lambda: fake_cluster.holds, 20, "the hold")[0]
     assert sorted(version["ARN"] for version in hold["Versions"]) == sorted(expected)
     assert (hold["Host"], hold["Program"]) == (socket.gethostname(), "sh")
@@ -166,7 +175,7 @@ def test_detached_holder_keeps_nothing_of_the_program(
         assert (len({hold["port"] for hold in fake_cluster.holds}), fake_cluster.sessions) == (1, 1)
 
         # The program stays a zombie meanwhile.
-        os.kill(app.process.pid, signal.SIGKILL)
+        os.killpg(app.process.pid, signal.SIGKILL)
         wait_for_hold(fake_cluster)
         wait_for(lambda: state(holder) in ("", "Z"), 5, "the holder to end")
         assert app.log == ""
@@ -189,6 +198,88 @@ def test_detached_holder_keeps_no_pipe_open(fake_cluster: FakeCluster, pod: dict
         wait_for_hold(fake_cluster, "db v")
         assert detached_holder(process.pid)
     wait_for_hold(fake_cluster)
+
+
+# Forks twice, and keeps no session, descriptor or variable.
+DAEMON = """
+import os
+if os.fork() or os.setsid() or os.fork():
+    os._exit(0)
+os.closerange(0, 1024)
+os.execve("/bin/sh", ["sh", "-c", "while [ -e running ]; do sleep 0.05; done"], {})
+"""
+
+
+@LONG
+@pytest.mark.parametrize("mode", ["plain", "--mask", "--restart", "nested"])
+def test_daemon_is_held_until_it_ends(launch: Launch, fake_cluster: FakeCluster, tmp_path: Path, mode: str) -> None:
+    def held() -> list[str]:
+        latest = {hold["HoldId"]: hold["Versions"] for hold in fake_cluster.holds}
+        return sorted(version["ARN"] for versions in latest.values() for version in versions)
+
+    put(fake_cluster, "other", URL + "2")
+    (tmp_path / "daemon.py").write_text(DAEMON)
+    options = {"plain": [], "nested": ["--keep-credentials"]}.get(mode, [mode])
+    inner = f"{executable()} run --env OTHER_URL=other --" if mode == "nested" else ""
+    (tmp_path / "running").touch()
+    try:
+        with launch(*LOGIN, *options, script=f"echo started; exec {inner} {sys.executable} -IS daemon.py") as app:
+            assert app.status() == 0
+            wait_for_renewals(fake_cluster, 6)
+            assert held() == (["db", "other"] if inner else ["db"])
+    finally:
+        (tmp_path / "running").unlink()
+    wait_for(lambda: not held() and not detached_holder(app.process.pid), 20, "the release")
+
+
+@LONG
+@pytest.mark.parametrize("mode", ["", "--mask"], ids=["plain", "mask"])
+@pytest.mark.parametrize(
+    "start",
+    [
+        'exec $RUN --ca-bundle <(cat "$AWS_CA_BUNDLE")',
+        'cat "$AWS_CA_BUNDLE" >fifo & exec $RUN --ca-bundle fifo',
+        'exec <"$AWS_CA_BUNDLE" $RUN --ca-bundle /dev/stdin',
+        "exec $RUN --web-identity-token-file <(cat identity)",
+        "unset AWS_REGION; exec $RUN --config <(echo region: eu-test-1)",
+        "printf '[default]\\nregion=eu-test-1' >config; unset AWS_REGION; AWS_CONFIG_FILE=/dev/fd/7 exec 7<config $RUN",
+    ],
+    ids=["CA", "named pipe", "standard input", "web identity", "configuration", "AWS's file"],
+)
+def test_connection_file_may_be_readable_only_once(
+    fake_cluster: FakeCluster, pod: dict, tmp_path: Path, start: str, mode: str
+) -> None:
+    put(fake_cluster, "db", URL)
+    # Each call needs a new session.
+    fake_cluster.lifetime = 60
+    os.mkfifo(tmp_path / "fifo")
+    command = f"{executable()} run {' '.join(LOGIN)} {mode}"
+    environment = plain_environment(HOME=str(tmp_path), RUN=command, **pod)
+    with subprocess.Popen(["bash", "-c", f"{start} -- sleep 100"], env=environment, cwd=tmp_path) as process:
+        try:
+            wait_for_renewals(fake_cluster)
+        finally:
+            process.terminate()
+    wait_for_hold(fake_cluster)
+
+
+@LONG
+def test_token_from_a_pipe_holds(node: Node, sm: Any, name: str) -> None:
+    secret = store(sm, new_value(), f"{name}/DB_PASSWORD")
+    script = f'CONCLAVE_APP_TOKEN_FILE=/dev/stdin exec "$0" run --prefix {name}/ -- sleep 100'
+    token = create_token(node, "--read", f"{name}/*")
+    with subprocess.Popen(
+        ["sh", "-c", script, executable()], env=plain_environment(), stdin=subprocess.PIPE
+    ) as process:
+        try:
+            assert process.stdin
+            process.stdin.write(token.encode())
+            process.stdin.close()
+            wait_for(
+                lambda: call(node, None, "GetSecretUsage", secret=secret)["secrets"][0].get("holders"), 20, "a hold"
+            )
+        finally:
+            process.terminate()
 
 
 @LONG
@@ -277,7 +368,7 @@ def test_old_or_absent_cluster_does_not_disturb_the_program(
 
         holder = detached_holder(app.process.pid)
         fake_cluster.responsive.clear()
-        app.process.terminate()
+        os.killpg(app.process.pid, signal.SIGTERM)
         assert app.process.wait(5) == -signal.SIGTERM
         wait_for(lambda: not holder or state(holder) in ("", "Z"), 5, "the holder to end")
         assert (app.lines, app.log) == (["started"], "")

@@ -63,6 +63,29 @@ def test_outdated_login_yields_and_another_value_wins(node, tmp_path, form):
 
 
 @LONG
+@pytest.mark.parametrize("form", ["url", "json", "members", "password"])
+def test_password_that_a_deleted_version_may_have_had_yields(node, form):
+    login = OwnedLogin(node, form)
+    options = ["--secret", login.name] if form == "members" else ["--prefix", login.folder]
+    current = exported(node, *options)
+    old = {name: text.replace(login.login["password"], "deleted") for name, text in current.items()}
+    for _ in range(97):
+        login.sm.put_secret_value(SecretId=login.name, SecretString=login.text())
+    assert old.items() <= program_variables(node, *options, **old)[0].items()
+
+    login.sm.put_secret_value(SecretId=login.name, SecretString=login.text())
+    got, log = program_variables(node, *options, **old)
+    assert current.items() <= got.items() and f"deleted version of {login.name}" in log
+    elsewhere = {name: text.replace("db.example.org", "localhost") for name, text in old.items()}
+    got, log = program_variables(node, *options, **elsewhere)
+    assert elsewhere.items() <= got.items() and log == ""
+    if form == "password":
+        # Nothing says now which server the program uses.
+        login.sm.delete_secret(SecretId=login.folder + "PGHOST", ForceDeleteWithoutRecovery=True)
+        assert program_variables(node, *options, PGPASSWORD="mine")[0]["PGPASSWORD"] == "mine"
+
+
+@LONG
 def test_outdated_url_keeps_its_database_and_a_token_suffices(node):
     login = OwnedLogin(node, "url")
     old = login.text().replace("/shop", "/test")

@@ -31,11 +31,16 @@ signal.set_wakeup_fd(writer)
 for number in signal.SIGTERM, signal.SIGUSR1, signal.SIGTSTP:
     signal.signal(number, lambda *_: None)
 server = "listen" in sys.argv and socket.create_server(("127.0.0.1", 0))
+client = server and socket.create_connection(server.getsockname())
+if "accept" in sys.argv:
+    server.accept()
 job = subprocess.Popen(["sleep", "1000"], start_new_session=True)
 with open("pids", "w") as file:
     print(os.getpid(), job.pid, file=file)
 os.write(1, b"started\\n")
 while (number := os.read(reader, 1)[0]) != signal.SIGTSTP:
+    if "close" in sys.argv:
+        server.close()
     os.write(1, signal.Signals(number).name.encode() + b"\\n")
 print("job running" if job.poll() is None else "job lost", flush=True)
 job.kill()
@@ -154,7 +159,7 @@ def test_witness_cannot_be_mistaken_for_conclave_and_ends_with_it(
 
 @LONG
 @pytest.mark.timeout(120)
-def test_worker_outlasts_the_default_grace_period_but_not_a_server_or_a_given_period(
+def test_worker_outlasts_the_default_grace_period_unless_clients_wait_or_a_period_is_given(
     node: Node, sm: Any, name: str, pool: str, tmp_path: Path
 ) -> None:
     def start(folder: str, argument: str, *options: object) -> Any:
@@ -166,21 +171,26 @@ def test_worker_outlasts_the_default_grace_period_but_not_a_server_or_a_given_pe
     sm.create_secret(Name=name, SecretString="1")
     with (
         start("worker", "linger") as worker,
-        start("server", "listen") as server,
+        start("metrics", "listen accept linger") as metrics,
+        start("hung", "listen") as hung,
+        start("closed", "listen accept close") as closed,
         start("limited", "", "--shutdown-grace-seconds", 1) as limited,
     ):
-        apps = [worker, server, limited]
+        apps = [worker, metrics, hung, closed, limited]
         for app in apps:
             app.wait_for("started")
         # Like a worker with threads, it now has no child process.
         os.kill(pool_pids(worker)[1], signal.SIGKILL)
         sm.put_secret_value(SecretId=name, SecretString="2")
-        wait_for(lambda: "finish its jobs" in worker.log, 60, "the end of the grace period", every=0.5)
+        wait_for(
+            lambda: all("finish its jobs" in app.log for app in apps[:2]), 60, "the end of the grace period", every=0.5
+        )
         assert finish(worker)[:3] == ["started", "SIGTERM", "job lost"]
+        assert finish(metrics)[:3] == ["started", "SIGTERM", "job running"]
         for app in apps:
             app.wait_for("started", count=2)
             os.kill(pool_pids(app)[1], signal.SIGKILL)
-        assert ["did not stop in time" in app.log for app in apps] == [False, True, True]
+        assert ["did not stop in time" in app.log for app in apps] == [False, False, True, True, True]
 
 
 # Both run one job, which ends once the server has begun to stop.

@@ -318,6 +318,18 @@ def test_an_application_token_is_enough_and_does_not_reach_the_program(node):
         assert "CONCLAVE_APP_TOKEN" in refusal(run(node, "echo", "started", CONCLAVE_APP_TOKEN=damaged))
 
 
+@LONG
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root may change its user")
+def test_a_child_of_another_user_trusts_the_tokens_cas(node):
+    alone = plain_environment(CONCLAVE_APP_TOKEN=access(node, "key", "create", new_name("shop")).stdout.strip())
+    script = """setpriv --reuid=65534 --regid=65534 --clear-groups cat "$AWS_CA_BUNDLE"; echo; echo "$AWS_CA_BUNDLE" """
+    done = conclave("with", "sh", "-c", script, **alone)
+    assert Path(node.ca_file).read_text().strip() in done.stdout, done.stderr
+    file = Path(done.stdout.splitlines()[-1])
+    assert not any(path.stat().st_mode & 0o022 for path in (file, file.parent))
+    file.unlink()
+
+
 def test_a_nested_command_has_the_same_connection(node):
     command = f"{shlex.quote(str(executable()))} whoami --format json"
     direct = json.loads(conclave("whoami", "--format", "json", **node.client_environment()).stdout)

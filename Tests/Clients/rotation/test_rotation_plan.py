@@ -44,6 +44,14 @@ def plan(node, name, **options):
     return answer
 
 
+@LONG
+def test_plan_says_when_running_programs_cannot_have_recognized_the_login(node, sm):
+    for leaf, is_recognized in ("main", False), ("DB_PASSWORD", True):
+        name = make_folder(sm, {leaf: PASSWORD}) + leaf
+        notes = plan(node, name, Host="db.invalid/shop", User="app", Engine="postgres")["Notes"]
+        assert any(f"conclave secret usage {name}" in note for note in notes) != is_recognized
+
+
 def test_variables_of_frameworks_are_one_login_as_secrets_and_as_members(node, sm):
     for variables, password, expected in [
         (LARAVEL, "DB_PASSWORD", "mysql app db.invalid:3307"),
