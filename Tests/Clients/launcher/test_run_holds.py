@@ -243,8 +243,10 @@ def test_daemon_is_held_until_it_ends(launch: Launch, fake_cluster: FakeCluster,
         "exec $RUN --web-identity-token-file <(cat identity)",
         "unset AWS_REGION; exec $RUN --config <(echo region: eu-test-1)",
         "printf '[default]\\nregion=eu-test-1' >config; unset AWS_REGION; AWS_CONFIG_FILE=/dev/fd/7 exec 7<config $RUN",
+        "printf '[default]\\nregion=eu-test-1' >config; exec 7<config; rm config; unset AWS_REGION; "
+        "AWS_CONFIG_FILE=/dev/fd/7 exec $RUN",
     ],
-    ids=["CA", "named pipe", "standard input", "web identity", "configuration", "AWS's file"],
+    ids=["CA", "named pipe", "standard input", "web identity", "configuration", "AWS's file", "deleted file"],
 )
 def test_connection_file_may_be_readable_only_once(
     fake_cluster: FakeCluster, pod: dict, tmp_path: Path, start: str, mode: str

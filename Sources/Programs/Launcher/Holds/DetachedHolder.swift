@@ -78,8 +78,13 @@ package enum DetachedHolder {
     /// Resolves a path like `/dev/fd/3` in `PATH` or `NAME=PATH`, since the holder inherits no descriptor.
     private static func namingFileDirectly(_ text: String) -> String {
         let path = String(text.split(separator: "=", maxSplits: 1).last ?? "")
-        guard TextFile.isDescriptor(path), let file = resolvedPath(path) else { return text }
-        return String(text.dropLast(path.count)) + file
+        var status = stat()
+        guard TextFile.isDescriptor(path), stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
+            return text
+        }
+        // A deleted file, such as a long here-document, can be reached only through the program's descriptor.
+        let number = path == "/dev/stdin" ? "0" : path.split(separator: "/").last ?? ""
+        return String(text.dropLast(path.count)) + (resolvedPath(path) ?? "/proc/\(getpid())/fd/\(number)")
     }
 
     /// Returns only if this process was not started as a holder.
