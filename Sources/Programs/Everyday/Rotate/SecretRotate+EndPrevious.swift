@@ -57,7 +57,7 @@ extension SecretRotate {
                         ) { Interruption.isRequested }
                     } catch {
                         // A rotation that was withdrawn for a new holder starts again by itself.
-                        guard try await rotationStatus(secret)?["WaitsFor"] != nil else { throw error }
+                        guard try await rotationStatus(secret)?.isWithdrawn(token) == true else { throw error }
                     }
                     continue
                 }
@@ -110,5 +110,12 @@ extension SecretRotate {
 }
 
 extension JSONValue {
+    /// Whether DescribeRotation's response shows that the rotation was abandoned, and the next one not postponed.
+    fileprivate func isWithdrawn(_ token: String) -> Bool {
+        let events = list("Events").drop { $0["VersionId"]?.text != token || $0["Kind"]?.text != "abandoned" }
+        guard let date = events.first?["Date"]?.seconds else { return false }
+        return events.count > 1 || self["NextTryDate"]?.seconds ?? .infinity <= date
+    }
+
     fileprivate var seconds: Double? { if case .number(let number) = self { Double(number.text) } else { nil } }
 }
