@@ -18,6 +18,7 @@ from harness.network import free_ports
 from support.cluster import Cluster
 from support.copies import command_output, is_accepted, replace_seal
 from support.databases import Login, PostgreSQL, running_database
+from support.findings import findings_with_code
 from support.functions import STEPS, Invocation, register, wait_for_event
 from support.identities import document
 from support.marks import LONG
@@ -27,7 +28,8 @@ from support.operator import conclave
 from support.runner import running_runner
 from support.s3 import SeaweedFS
 from support.snapshots import schedule, wait_until_shipped
-from support.standby_rotation import resume
+from support.standby_rotation import resume, rotated_secret
+from support.undo import undo
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("backups")
@@ -398,3 +400,23 @@ def test_rotated_password_and_deleted_key_survive_the_loss_of_all_nodes(tmp_path
         assert changes(result["undone"], "rotations") == {(arn, "rotated")}
         assert is_accepted(earlier, key) and not database.accepts(login(earlier))
         assert login_problems(earlier) == {arn: "refused"}
+
+
+@LONG
+def test_no_restore_or_undo_drops_a_request_to_end_a_login_silently(backup: Backup) -> None:
+    node, secrets = backup.node, backup.node.client()
+    arn = rotated_secret(node, "leaked", register(node))
+    before_request = shipped_moment(node)
+    assert (
+        node.call("RotateSecret", {"SecretId": arn, "ClientRequestToken": "1" * 32, "EndPrevious": True}).status == 200
+    )
+    secrets.cancel_rotate_secret(SecretId=arn)
+    before_deletion = shipped_moment(node)
+    assert (arn, "changed", "request to end a login") in changes(backup.undone(before_request), "rights")
+
+    secrets.delete_secret(SecretId=arn, ForceDeleteWithoutRecovery=True)
+    wait_until_shipped(node)
+    undo(node, before_deletion)
+    wait_for(
+        lambda: "to be turned on" in str(findings_with_code(node, "old-login-works")), 30, "the finding", every=0.5
+    )

@@ -12,6 +12,7 @@ import pytest
 
 from support.databases import PostgreSQL, running_database
 from support.exposure import current_value, enable_rotation, matches, offboard, store_login
+from support.findings import warnings
 from support.functions import command, register, rotation
 from support.grants import GrantedUser, Person, call, put_grant
 from support.holds import Hold
@@ -124,7 +125,9 @@ def test_holder_keeps_the_leaked_login_alive(node, database, way_out):
             done = command(node, *advice)
             assert done.returncode == 0 and "gunicorn on web-1" in done.stderr, done
         else:
-            login.wait_for_finding("old-login-works")
+            wait_for(lambda: "gunicorn on web-1" in str(login.findings().get("old-login-works")), 40, "the finding")
+            codes = [finding["code"] for finding in warnings(node) if login.name in json.dumps(finding)]
+            assert codes == ["old-login-works"]
             holder.versions = hold(login).versions
             wait_until_ended(login)
     # Advice that is followed too late ends no further login.

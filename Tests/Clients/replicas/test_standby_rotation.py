@@ -106,6 +106,28 @@ def test_a_rotation_that_runs_in_neither_region_is_a_finding_in_both(prod_region
 
 
 @LONG
+def test_a_request_to_end_a_login_that_a_takeover_loses_stays_a_finding(prod_regions: Regions) -> None:
+    home, away = prod_regions.home, prod_regions.away
+    rotated_secret(home, "prod/db", register(home, FunctionName="f"))
+    wait_for_copies(prod_regions)
+    request = {"SecretId": "prod/db", "ClientRequestToken": "1" * 32, "EndPrevious": True}
+    prod_regions.cut()
+    assert home.call("RotateSecret", request).status == 200
+    promote(prod_regions, away, HOME)
+    prod_regions.heal()
+    prod_regions.wait_until_delivered(away)
+    prod_regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
+    wait_for_finding(home, "rotation-in-neither-region")
+    assert "has lost the request" in wait_for_finding(home, "old-login-works")["advice"]
+
+    resume(away, "--no-wait")
+    assert away.call("RotateSecret", request).status == 200
+    while rotation(away, "prod/db")["EndPrevious"]["OldLogin"] != "ended":
+        Invocation(away, "f").perform_step("new").end()
+    wait_for_no_finding(home, "old-login-works")
+
+
+@LONG
 def test_ordinary_and_detached_replicas_do_not_become_dormant(prod_regions: Regions) -> None:
     home, away = prod_regions.home, prod_regions.away
     function = register(home, FunctionName="f")

@@ -100,7 +100,7 @@ class Shop:
             copy.wait_for_login(None if copy in self.plain else urlsplit(current).username)
 
         def names_them() -> bool:
-            text = str(findings_with_code(self.node, "login-held"))
+            text = str([findings_with_code(self.node, code) for code in ("rotation-held", "old-login-works")])
             return socket.gethostname() in text and all(copy.program in text for copy in self.plain[:-1])
 
         wait_for(names_them, SECONDS, "a finding that names the plain copies", every=1)

@@ -14,7 +14,7 @@ from support.audit import records
 from support.clock import jump_all_clocks, restart_on_day
 from support.databases import Database, PostgreSQL, running_database
 from support.denials import signed_call
-from support.findings import findings_with_code
+from support.findings import findings_with_code, warnings
 from support.functions import Invocation, call, command, receive, register, rotation
 from support.holds import Hold
 from support.keys import SHORT, user
@@ -188,7 +188,7 @@ def test_no_rotation_starts_until_holders_can_have_reported_after_a_restart(tmp_
             assert not receive(node, owned.function, wait=2)
             with hold.renewed():
                 stderr = refused.result().stderr
-        assert "Waiting up to a minute" in stderr and "gunicorn on web-1" in stderr
+        assert "Waiting for running programs" in stderr and "gunicorn on web-1" in stderr
         assert Invocation(node, owned.function).event["Step"] == "createSecret"
 
 
@@ -221,12 +221,12 @@ def test_a_program_from_before_the_setup_holds_the_second_rotation(site, databas
 
         before = application.last_rotation()
         application.schedule("3 seconds")
-        application.wait_for_finding("login-held", "gunicorn on web-1")
-        assert "web-1" not in json.dumps(application.wait_for_finding("rotation-held"))
-        assert f"secret rotate {name} --dry-run" in json.dumps(application.wait_for_finding("rotation-held"))
+        application.wait_for_finding("rotation-held", "gunicorn on web-1", f"secret rotate {name} --dry-run")
         assert "gunicorn on web-1" in command(site, "rotation", "show", name).stdout
         wait_for(lambda: rotation(site, name).get("NextTryDate", math.inf) < time.time() - 3, 30, "a late rotation")
         assert application.last_rotation() == before and database.accepts(application.first)
+        assert application.sm.describe_secret(SecretId=name)["NextRotationDate"].timestamp() < time.time()
+        assert [finding["code"] for finding in warnings(site) if name in json.dumps(finding)] == ["rotation-held"]
 
         hold.release()
         wait_for(lambda: application.last_rotation() != before, 30, "the rotation")
@@ -265,8 +265,7 @@ def test_a_rotation_despite_a_holder_raises_a_lockout(site, database, way):
             wait_for(lambda: f"gunicorn@{host}" in str(records(site, "--action", "PlanRotation")), 30, "the record")
         else:
             application.sm.rotate_secret(SecretId=name)
-        assert host not in json.dumps(application.wait_for_finding("rotation-lockout"))
-        application.wait_for_finding("login-held", host, "no longer works")
+        application.wait_for_finding("rotation-lockout", host, "no longer works")
         assert host in command(site, "rotation", "show", name).stdout
         assert f"{host}, with the ended login" in command(site, "secret", "rotate", name, "--dry-run").stderr
         assert current_value(application.sm, direct) == current_value(application.sm, name)

@@ -206,7 +206,7 @@ def test_hold_outlasts_the_deletion_of_its_item(server):
 @LONG
 def test_replicas_are_counted_and_a_caller_at_its_limit_displaces_nobody(tmp_path):
     # On a busy machine, short holds would lapse before they reach the limit.
-    with running_node(tmp_path, options=["--hold-renew-seconds", "60"]) as server:
+    with running_node(tmp_path, options=["--hold-renew-seconds", "20"]) as server:
         arn, version = create(server)
         replicas, greedy = user(server, READ).credentials, user(server, READ).credentials
         for number in range(100):
@@ -270,7 +270,8 @@ def test_answer_is_incomplete_after_a_node_vanishes_or_restarts_and_a_lone_node_
     leader, (first, second) = own_cluster.leader_and_others()
     arn, version = create(leader)
     wait_for(lambda: usage(leader, arn)["complete"], 5, "a complete answer in a new cluster")
-    time.sleep(2)  # Nodes note their peers once a second, which nothing reports.
+    Hold(first, (arn, version)).state()
+    wait_for(lambda: hosts(leader, arn), 10, "the leader to hear from the node")
     first.kill()
     assert_incomplete_for_three_periods(leader, arn, time.monotonic())
     second.pause()

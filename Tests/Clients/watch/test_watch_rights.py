@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 from contextlib import contextmanager
 
@@ -113,6 +114,35 @@ def test_only_a_caller_who_loses_access_hears_of_a_resources_policy_or_tags(node
     assert watcher.names() == unaffected.names() == []
     sm.delete_resource_policy(SecretId=first)
     assert len(watcher.names()) == 1
+
+
+def test_each_change_of_a_key_ends_the_wait_of_those_whom_it_concerns(node, sm):
+    kms = node.client(service="kms")
+    who, partner, stranger = user(node, READ), new_account_root(node), new_account_root(node)
+    key = {"KeyId": kms.create_key()["KeyMetadata"]["Arn"]}
+    secret = sm.create_secret(Name=new_name(), SecretString="a", KmsKeyId=key["KeyId"])["ARN"]
+    statements = json.loads(kms.get_key_policy(**key, PolicyName="default")["Policy"])["Statement"]
+    watcher, unaffected = (following(node, each, SecretIds=[secret]) for each in (who, stranger))
+
+    def allow(caller):
+        document = policy(*statements, allow_statement(caller.arn, "kms:Decrypt"))
+        kms.put_key_policy(**key, PolicyName="default", Policy=document)
+
+    with unaffected.begin(120):
+        for change in (
+            lambda: allow(who),
+            lambda: kms.create_grant(**key, GranteePrincipal=who.arn, Operations=["Decrypt"]),
+            lambda: kms.revoke_grant(**key, GrantId=kms.list_grants(**key)["Grants"][0]["GrantId"]),
+            lambda: kms.tag_resource(**key, Tags=[{"TagKey": "team", "TagValue": "shop"}]),
+            lambda: kms.create_alias(AliasName=f"alias/{new_name('key')}", TargetKeyId=key["KeyId"]),
+            lambda: kms.disable_key(**key),
+            lambda: kms.enable_key(**key),
+        ):
+            expect_read_again(watcher, change)
+        kms.update_key_description(**key, Description="no right")
+        assert not watcher.poll().json.get("ReadAgain")
+        expect_read_again(following(node, partner, SecretIds=[secret]), lambda: allow(partner))
+        assert watcher_count(node) == 1
 
 
 def test_run_and_the_agent_log_a_revoked_grant_and_catch_up_with_a_new_one(node, sm, tmp_path):
