@@ -296,6 +296,14 @@ def test_detached_holder_renews_its_session(launch: Launch, fake_cluster: FakeCl
 
 
 @LONG
+def test_slow_hold_is_renewed_before_its_session_ends(launch: Launch, fake_cluster: FakeCluster) -> None:
+    fake_cluster.lifetime, fake_cluster.renew_seconds = 40, 160
+    with launch(*LOGIN):
+        wait_for_hold(fake_cluster, "db v")
+        wait_for(lambda: len(fake_cluster.holds) > 1, 35, "a renewal")
+
+
+@LONG
 def test_old_login_is_held_until_the_old_program_has_exited(
     launch: Launch, fake_cluster: FakeCluster, tmp_path: Path
 ) -> None:

@@ -46,6 +46,7 @@ class FakeCluster:
         self.holds: list[dict] = []
         self.hold_refusal: str | None = None
         self.lifetime = 3600
+        self.renew_seconds = 1
         self.sessions = 0
         self.requests: list[dict] = []
         self.refusal: int | None = None
@@ -65,7 +66,8 @@ class FakeCluster:
                 if self.headers["x-amz-target"] == "secretsmanager.HoldSecrets" and not fake.refusal:
                     fake.holds.append({**json.loads(body), "port": self.client_address[1]})
                     refusal = fake.hold_refusal
-                    self.reply(*((400, json.dumps({"__type": refusal})) if refusal else (200, '{"RenewSeconds": 1}')))
+                    answer = {"__type": refusal} if refusal else {"RenewSeconds": fake.renew_seconds}
+                    self.reply(400 if refusal else 200, json.dumps(answer))
                 else:
                     self.reply(*fake.answer(self.headers, body))
 

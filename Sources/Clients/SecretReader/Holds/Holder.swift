@@ -4,6 +4,7 @@ internal import HTTPClient
 internal import JSON
 internal import NIOCore
 internal import Synchronization
+internal import Telemetry
 
 /// Tells the cluster which database logins a program has, so that no rotation ends one of them. Thread-safe.
 ///
@@ -109,6 +110,10 @@ package final class Holder: Sendable {
             do throws(ClientFailure) {
                 period = try await send(statement, through: client) ?? period
                 (pause, failureCount) = (period, 0)
+                // A hold ends with its session, so the renewal that gets the next session must come before that.
+                if let expiry = client.cachedCredentials?.expiry {
+                    pause = min(period, max(.seconds(expiry - WallClock.seconds) / 2, Self.usualPeriod))
+                }
             } catch {
                 failureCount = min(failureCount + 1, 10)
                 let isOldNode = error.code == "UnknownOperationException"
