@@ -15,9 +15,9 @@ from support.clock import jump_all_clocks, restart_on_day
 from support.databases import Database, PostgreSQL, running_database
 from support.denials import signed_call
 from support.findings import findings_with_code, warnings
-from support.functions import Invocation, call, command, receive, register, rotation
+from support.functions import Invocation, call, command, policy, receive, register, rotation
 from support.holds import Hold
-from support.keys import SHORT, user
+from support.keys import SHORT, allow_statement, make_key, new_account_root, user
 from support.marks import LONG
 from support.node import Node, new_name, new_value
 from support.owned_logins import OwnedLogin
@@ -126,6 +126,18 @@ def test_no_missing_right_skips_the_check_and_readers_and_rotators_learn_the_hos
         sm.restore_secret(SecretId=owned.name)
         assert b"gunicorn on web-7" in cli.attempt("delete", owned.name, "--yes").stderr
     assert "DeletedDate" in sm.describe_secret(SecretId=owned.name)
+
+
+@LONG
+def test_a_holder_from_another_account_blocks_and_stays_unnamed(node, sm, cli):
+    owned, partner = OwnedLogin(node, "url"), new_account_root(node)
+    sm.update_secret(SecretId=owned.name, KmsKeyId=make_key(node, allow_statement(partner.arn, "kms:Decrypt")))
+    allowed = policy(allow_statement(partner.arn, "secretsmanager:GetSecretValue"))
+    sm.put_resource_policy(SecretId=owned.name, ResourcePolicy=allowed)
+    with Hold(node, current(node, owned.name), credentials=partner.credentials, host="web-7").renewed():
+        for words in (["rotate", owned.name, "--yes"], ["delete", owned.name]):
+            refusal = cli.refusal(*words)
+            assert "a program on (another account)" in refusal and "web-7" not in refusal
 
 
 @LONG

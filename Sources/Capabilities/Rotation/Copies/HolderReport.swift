@@ -44,7 +44,8 @@ package struct HolderReport: Sendable {
 
     /// The holders of any version of the secret itself.
     package init(of record: SecretRecord, among holds: ClusterHolds, _ call: Call) {
-        rows = (holds.byARN[call.store.secrets.arn(of: record).description] ?? []).map { ($0, nil, false) }
+        let arn = call.store.secrets.arn(of: record).description
+        rows = (holds.byARN[arn] ?? []).map { ($0.shown(toOwnerOf: arn), nil, false) }
         // Programs hold only database logins, so no holder of any other value can be missing.
         isComplete =
             holds.isComplete

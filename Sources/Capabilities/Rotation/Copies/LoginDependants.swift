@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import Encodings
 package import Secrets
 
 /// Running programs that have a login, through its own secret or any other value.
@@ -8,6 +9,17 @@ package struct LoginHolder: Sendable {
     package var values: [PasswordCopy]
 
     package func has(_ age: PasswordCopy.Age?) -> Bool { values.contains { $0.age == age } }
+}
+
+extension Hold {
+    /// Of another account's holder, the owner of a secret or parameter learns only that account.
+    func shown(toOwnerOf item: String) -> Hold {
+        guard let arn = ARN(caller), arn.account != ARN(item)?.account else { return self }
+        var hold = self
+        (hold.host, hold.program) = ("(another account)", "a program")
+        hold.caller = "arn:\(arn.partition):iam::\(arn.account):root"
+        return hold
+    }
 }
 
 extension [LoginHolder] {
@@ -96,7 +108,8 @@ extension LoginUse {
         areHoldersComplete = holds.isComplete
         holders = Set(heldVersions.keys.map(\.arn)).sorted().flatMap { holds.byARN[$0] ?? [] }.compactMap { hold in
             let values = hold.versions.flatMap { heldVersions[$0] ?? [] }
-            return !values.isEmpty && seen.insert(hold).inserted ? LoginHolder(hold: hold, values: values) : nil
+            guard let item = values.first?.arn, seen.insert(hold).inserted else { return nil }
+            return LoginHolder(hold: hold.shown(toOwnerOf: item), values: values)
         }
     }
 
