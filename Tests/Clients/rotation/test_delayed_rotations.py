@@ -8,13 +8,16 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from support.admin import admin_output
+from support.audit import AUDITED
+from support.audit_copies import wait_until_copied
 from support.functions import Invocation, call, command, receive, register, rotation
 from support.holds import Hold
 from support.keys import SHORT
 from support.marks import LONG
 from support.node import Node, new_value
 from support.owned_logins import OwnedLogin
-from support.running import running_node
+from support.running import running_cluster, running_node
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("rotation", "exposure"), LONG]
@@ -105,14 +108,35 @@ def test_a_raw_rotation_and_one_with_a_pending_password_go_on(node):
             assert Invocation(node, owned.function).event["Step"] == "createSecret"
 
 
+def blockers(owned: OwnedLogin) -> list[str]:
+    answer = call(owned.node, "DescribeRotation", SecretId=owned.name, ListDependants=True)
+    return [row["Program"] for row in answer["Holders"] if row["Blocks"]]
+
+
 def test_readers_count_for_a_limited_time_if_the_trail_cannot_show_them(tmp_path):
     with running_node(tmp_path, options=(*SHORT, "--audit", "false")) as node:
         owned = OwnedLogin(node, "json")
         alternate(owned)
+        assert blockers(owned) == ["readers that the audit trail cannot show"]
+        assert "only for ten minutes" in command(node, "secret", "rotate", owned.name, "--yes").stderr
+        wait_for(lambda: not blockers(owned), 30, "the readers' time to end", every=0.5)
 
-        def blockers() -> list[str]:
-            answer = call(node, "DescribeRotation", SecretId=owned.name, ListDependants=True)
-            return [row["Program"] for row in answer["Holders"] if row["Blocks"]]
 
-        assert blockers() == ["readers that the audit trail cannot show"]
-        wait_for(lambda: not blockers(), 30, "the readers' time to end", every=0.5)
+def test_an_old_gap_in_the_trail_delays_nothing(tmp_path):
+    with running_node(tmp_path, options=SHORT) as node:
+        admin_output(node, "audit", "disable")
+        owned = OwnedLogin(node, "json")
+        admin_output(node, "audit", "enable")
+        time.sleep(11)  # Longer than readers count.
+        alternate(owned)
+        assert blockers(owned) == []
+
+
+def test_a_node_that_is_down_delays_nothing_if_its_trail_is_copied(tmp_path):
+    with running_cluster(tmp_path, options=AUDITED) as cluster:
+        leader, (follower, _) = cluster.leader_and_others()
+        owned = OwnedLogin(leader, "json")
+        alternate(owned)
+        wait_until_copied(cluster, follower, follower.client().describe_secret(SecretId=owned.name)["Name"])
+        follower.kill()
+        assert blockers(owned) == []

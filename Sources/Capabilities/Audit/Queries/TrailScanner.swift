@@ -88,6 +88,17 @@ package struct TrailScanner {
 
     package var isOff: Bool { client.trailSetting.isOff }
 
+    /// Whether the scans so far may have missed calls since `start`. A copy stands in for the trail of a node that does
+    /// not answer, since it lacks only that node's last moments.
+    package mutating func mayLackCalls(since start: Timestamp) async throws -> Bool {
+        let copied = Set(client.overview.copies.map(\.chain.key))
+        if isOff || gaps.missing.contains(where: { $0.isPermanent != true && !copied.contains($0.node) }) {
+            return true
+        }
+        if let end = await reach().gapsEnd, end > start { return true }
+        return try await !interruptions(since: start).isEmpty
+    }
+
     /// Describes each time since `start` in which calls were not recorded, or their records were lost, in a sentence.
     ///
     /// - Parameter until: Leaves out a pause that began after this time, in milliseconds since 1970.

@@ -2,6 +2,7 @@ internal import API
 internal import Audit
 internal import AuditRecords
 internal import AuditTrail
+internal import Encodings
 internal import Identities
 internal import Operator
 internal import Rotation
@@ -29,7 +30,7 @@ final class StaleReaders: StaleReaderSource {
     func readers(after rotation: RecentRotation) async -> [String] {
         let (number, rotatedAt) = (rotation.records[0].number, rotation.period.upperBound)
         guard let services = try? node.services() else { return [Self.unknownReaders] }
-        guard services.now() < rotatedAt.adding(milliseconds: 2 * services.graceMilliseconds) else { return [] }
+        guard services.now() < rotatedAt.adding(milliseconds: services.readerWaitMilliseconds) else { return [] }
         if let cached = cache.withLock({ $0[number] }), cached.rotatedAt == rotatedAt { return cached.readers }
         let readers = (try? await search(rotation, services)) ?? [Self.unknownReaders]
         cache.withLock { $0[number] = (rotatedAt, .now + Self.cacheTime, readers) }
@@ -49,9 +50,13 @@ final class StaleReaders: StaleReaderSource {
         (query.since, query.isNewestFirst) = (rotation.period.lowerBound.millisecondsSince1970, true)
         var stale: [String: AuditFields] = [:]
         var cleared: Set<String> = []
+        // A reader that the wait can help reads at least that often, so older records may be missing.
+        let recentStart = rotation.period.upperBound.adding(milliseconds: -services.readerWaitMilliseconds)
+        var hasOlderRecord = false
         var scanner = try await TrailScanner(on: node, for: .operator)
         let nextPage = try await scanner.scanPage(query, from: nil) { entry in
             let fields = entry.record.fields
+            if entry.record.time < recentStart.millisecondsSince1970 { hasOlderRecord = true }
             guard !arns.isDisjoint(with: fields.values(.resource)), let reader = fields[.role] ?? fields[.accessKey]
             else { return true }
             if exempting.contains(fields[.action] ?? "") || !newVersions.isDisjoint(with: fields.values(.versionRead))
@@ -64,10 +69,15 @@ final class StaleReaders: StaleReaderSource {
             return true
         }
         let programs = try stale.filter { try !cleared.contains($0.key) && isRunningProgram($0.value, services) }
-        let interruptions = try await scanner.interruptions(since: rotation.period.lowerBound)
-        let isComplete = nextPage == nil && interruptions.isEmpty && !scanner.gaps.hasMissingRecords
-        return Set(programs.values.compactMap { $0[.role] ?? $0[.caller] }).sorted()
-            + (isComplete ? [] : [Self.unknownReaders])
+        let readers = programs.values.compactMap { $0[.role] ?? $0[.caller] }.map { (reader: String) -> String in
+            // Of another account's reader, the secret's account learns only that account.
+            guard let arn = ARN(reader), arn.account != rotation.records[0].account.description else { return reader }
+            return "arn:\(arn.partition):iam::\(arn.account):root"
+        }
+        guard readers.isEmpty else { return Set(readers).sorted() }
+        guard nextPage == nil || hasOlderRecord else { return [Self.unknownReaders] }
+        let start = max(recentStart, rotation.period.lowerBound)
+        return try await scanner.mayLackCalls(since: start) ? [Self.unknownReaders] : []
     }
 
     /// False for people, CI jobs, functions and revoked keys.
@@ -85,4 +95,9 @@ final class StaleReaders: StaleReaderSource {
         return try services.identities.account(account)?.identities.signingKey(fields.values(.accessKey).last ?? key)?
             .isActive == true
     }
+}
+
+extension Services {
+    /// How long after a rotation the readers of the previous login count.
+    fileprivate var readerWaitMilliseconds: Int64 { 2 * graceMilliseconds }
 }

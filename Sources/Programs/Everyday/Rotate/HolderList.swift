@@ -69,11 +69,14 @@ struct HolderList {
             if case .bool(false)? = json["Login"]?["TakesAdministrator"] { "" } else {
                 " Or add --admin with the secret of a database administrator, so that the current login outlasts the rotation."
             }
+        let readers =
+            json.list("Holders").contains { $0["Host"]?.text == "(unknown host)" }
+            ? " Those on an unknown host count only for ten minutes after the last rotation." : ""
         let remedy =
             json["Ends"]?.text == "current"
             ? "Stop them, or run them under 'conclave run --restart' without jitter; an agent needs a reload signal or command."
                 + alternation
-            : "Restart them, so that they get the current login, and run this command again."
+            : "Restart them, so that they get the current login, and run this command again." + readers
         throw CommandFailure(
             "\(name) is not rotated, since these running programs would be locked out:\(list)\n\(remedy)\n--force rotates anyway."
         )

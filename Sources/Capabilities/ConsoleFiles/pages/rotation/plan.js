@@ -157,15 +157,18 @@ function holdersNotice(plan) {
       plan.Login?.TakesAdministrator === false
         ? ""
         : " Or name an administrator in the set-up, so that two users take turns.";
+    const readers = Holders?.some(({ Host }) => Host === "(unknown host)")
+      ? " Those on an unknown host count only for ten minutes after the last rotation."
+      : "";
     const remedy =
       Ends === "current"
         ? `Start them with conclave run --restart, and give an agent a reload action.${alternation}`
-        : "Restart them, so that they get the current login.";
+        : `Restart them, so that they get the current login.${readers}`;
     const advice = h("p", HoldersMoving ? "They are restarting. Try again in a moment." : remedy);
     return notice("warn", "A rotation now would lock out these programs.", lineList(blockers(plan)), advice);
   }
   if (hasUnknownHolders(plan)) {
-    const cause = "A node has just restarted or does not answer, so not all holders are known. Try again in a minute.";
+    const cause = "A node has just restarted or does not answer, so not all holders are known. Try again in a few minutes.";
     return notice("warn", "A rotation now could lock out programs.", h("p", cause));
   }
   const names = holderNames(Holders, HolderCount);
