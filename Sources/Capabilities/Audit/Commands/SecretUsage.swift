@@ -113,7 +113,8 @@ package struct SecretUsage: AsyncParsableCommand {
         if format == .csv { FileHandles.printToStandardError("Reads \(periodText).") }
         if report.holdersComplete == false, format == .text, unused || !hasPattern && !readers {
             FileHandles.printToStandardError(
-                "Holders may be missing, since a node has just restarted or does not answer. Try again in a minute.")
+                "Holders may be missing, since a node has just restarted or does not answer. Try again in a few minutes."
+            )
         }
         let reasons = reader.isIncomplete ? reader.reportedSentences : []
         FileHandles.print(output(report, period: periodText, incompleteReasons: reasons, asOneTable: hasPattern))

@@ -137,7 +137,8 @@ export async function applySetup(secret, setup) {
       secret.RotationLambdaARN = fn.FunctionArn;
     }
     const members = { RotationLambdaARN: fn.FunctionArn, ...rules };
-    await (checks || creation ? rotate(secret.ARN, { ...members, UnlessInUse: !isForced }) : rotateAsPlanned(secret, members, isForced));
+    if (checks || creation) await rotate(secret.ARN, { ...members, UnlessInUse: !isForced });
+    else await rotateAsPlanned(secret, members, isForced);
   } catch (/** @type {any} */ error) {
     const mayBeInUse = isSent && UNCERTAIN.includes(error.code);
     if (creation && !mayBeInUse) error.warning = await removeUnused(secret, fn.FunctionName);
