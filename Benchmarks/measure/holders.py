@@ -81,8 +81,8 @@ def written(fleet: Fleet) -> list[float]:
     return [max(it[WRITTEN[0]] for it in samples), sum(it[WRITTEN[1]] for it in samples)]
 
 
-def schedule_rotation(fleet: Fleet) -> None:
-    """The nodes then list all holders from time to time, for their findings."""
+def start_rotation(fleet: Fleet) -> None:
+    """The nodes then list all holders from time to time, for their findings. Without a runner, it writes no more."""
     secrets = fleet.client("secretsmanager")
     login = {"engine": "postgres", "host": "db.example.org", "username": "app", "password": uuid.uuid4().hex}
     secrets.create_secret(Name="login", SecretString=json.dumps(login))
@@ -90,7 +90,6 @@ def schedule_rotation(fleet: Fleet) -> None:
         SecretId="login",
         RotationLambdaARN=register(fleet, "conclave.postgresql-single-user"),
         RotationRules={"AutomaticallyAfterDays": 30},
-        RotateImmediately=False,
     )
 
 
@@ -99,7 +98,7 @@ def measure_holders(table: Table, place: Path, *, sizes: list[int], seconds: int
     with ExitStack() as stack:
         fleet = Fleet("this build", place / "fleet", stack, None, TEAMS)
         fleet.renew_sessions(per_team=max(1, count // TEAMS))
-        schedule_rotation(fleet)
+        start_rotation(fleet)
         raise_file_limit()
         holders = Holders(fleet, count, stack)
         wait_until_quiet(fleet.pids)
