@@ -104,7 +104,8 @@ def scene(request, tmp_path_factory, provider):
     if request.param == "pruned":
         prune_trail(node)
     elif request.param == "node down":
-        cluster.leader_and_others()[1][0].kill()
+        # The lead may have moved meanwhile.
+        next(other for other in cluster.leader_and_others()[1] if other is not node).kill()
     else:
         snapshot = OldSnapshot(node, folder / "snapshot")
         request.addfinalizer(snapshot.end)
