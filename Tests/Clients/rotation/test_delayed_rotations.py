@@ -118,8 +118,16 @@ def test_readers_count_for_a_limited_time_if_the_trail_cannot_show_them(tmp_path
         owned = OwnedLogin(node, "json")
         alternate(owned)
         assert blockers(owned) == ["readers that the audit trail cannot show"]
-        assert "only for ten minutes" in command(node, "secret", "rotate", owned.name, "--yes").stderr
         wait_for(lambda: not blockers(owned), 30, "the readers' time to end", every=0.5)
+
+
+def test_the_refusal_says_how_long_readers_count(tmp_path):
+    with running_node(tmp_path, options=("--audit", "false")) as node:
+        owned = OwnedLogin(node, "json")
+        alternate(owned)
+        refusal = command(node, "secret", "rotate", owned.name, "--yes").stderr
+        assert "cannot show on (unknown host)" in refusal
+        assert "only for ten minutes" in refusal
 
 
 def test_an_old_gap_in_the_trail_delays_nothing(tmp_path):

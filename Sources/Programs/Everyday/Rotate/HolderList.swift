@@ -76,9 +76,9 @@ struct HolderList {
             json["Ends"]?.text == "current"
             ? "Stop them, or run them under 'conclave run --restart' without jitter; an agent needs a reload signal or command."
                 + alternation
-            : "Restart them, so that they get the current login, and run this command again." + readers
+            : "Restart them, so that they get the current login, and run this command again."
         throw CommandFailure(
-            "\(name) is not rotated, since these running programs would be locked out:\(list)\n\(remedy)\n--force rotates anyway."
+            "\(name) is not rotated, since these running programs would be locked out:\(list)\n\(remedy)\(readers)\n--force rotates anyway."
         )
     }
 }

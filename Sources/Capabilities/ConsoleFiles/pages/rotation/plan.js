@@ -163,8 +163,8 @@ function holdersNotice(plan) {
     const remedy =
       Ends === "current"
         ? `Start them with conclave run --restart, and give an agent a reload action.${alternation}`
-        : `Restart them, so that they get the current login.${readers}`;
-    const advice = h("p", HoldersMoving ? "They are restarting. Try again in a moment." : remedy);
+        : "Restart them, so that they get the current login.";
+    const advice = h("p", HoldersMoving ? "They are restarting. Try again in a moment." : remedy + readers);
     return notice("warn", "A rotation now would lock out these programs.", lineList(blockers(plan)), advice);
   }
   if (hasUnknownHolders(plan)) {
