@@ -116,6 +116,14 @@ class Shop:
             copy.wait_for_login()
         return current
 
+    def kill_leader(self) -> None:
+        """Spares the node that the commands use, which an election may have made the leader."""
+        leader, (other, _) = self.cluster.leader_and_others()
+        if leader is self.node:
+            self.cluster.program.transfer(leader.data, self.cluster.number(other))
+            leader = other
+        leader.kill()
+
     def wait_for_all(self) -> None:
         for copy in self.copies:
             copy.wait_for_login(urlsplit(self.url).username)
@@ -149,7 +157,7 @@ def test_no_login_fails_and_no_job_is_lost(shop: Shop, provider: ScriptedProvide
     # The answer to a leak outlasts the leader.
     ending = shop.start_command("secret", "rotate", SECRET, "--end-previous")
     shop.wait_until_only_plain_copies_lag(leaked)
-    shop.cluster.leader().kill()
+    shop.kill_leader()
     shop.wait_until_only_plain_copies_lag(leaked)
     assert ending.poll() is None and "gunicorn" in shop.command_output, shop.command_output
     shop.restart_plain_copies()
