@@ -168,7 +168,8 @@ function holdersNotice(plan) {
     return notice("warn", "A rotation now would lock out these programs.", lineList(blockers(plan)), advice);
   }
   if (hasUnknownHolders(plan)) {
-    const cause = "A node has just restarted or does not answer, so not all holders are known. Try again in a few minutes.";
+    const cause =
+      "A node has just restarted or does not answer, so not all holders are known. Try again in a few minutes.";
     return notice("warn", "A rotation now could lock out programs.", h("p", cause));
   }
   const names = holderNames(Holders, HolderCount);
