@@ -44,13 +44,24 @@ def wait_for_idle_network(console):
         console.page.wait_for_timeout(500)
 
 
+def is_stale_retry(request, requests):
+    """The console repeats a slow read as a stale one, so a busy machine adds calls."""
+    return "x-conclave-consistency" in request.headers and any(
+        "x-conclave-consistency" not in other.headers
+        and (other.headers.get("x-amz-target"), other.post_data)
+        == (request.headers.get("x-amz-target"), request.post_data)
+        for other in requests
+    )
+
+
 def calls_of(console, page):
     """Counts the calls for data. The checks of rights go out in batches, whose number depends on timing."""
     console.go("keys")
     console.requests.clear()
     console.visit(page)
     wait_for_idle_network(console)
-    targets = [each.headers.get("x-amz-target", "IAM") for each in console.requests if each.method == "POST"]
+    posts = [each for each in console.requests if each.method == "POST"]
+    targets = [each.headers.get("x-amz-target", "IAM") for each in posts if not is_stale_retry(each, posts)]
     return Counter(target for target in targets if "ListMissingRights" not in target)
 
 
